@@ -26,7 +26,7 @@ explains it. `status.nextStep` tells you what to do, including the command to ru
 never renamed, so you can use them in alerts.
 
 The last column of each phase's table is the health of the network. The following table shows how GitOps tools report
-each health value. To set up these tools, see [the page on GitOps](../how-to/gitops.md).
+each health value. To set up these tools, see [the page on GitOps](../operate/gitops.md).
 
 | health | kstatus (Flux) | Argo CD | conditions |
 |---|---|---|---|
@@ -67,6 +67,8 @@ def _phases() -> Iterator[str]:
         for meaning in MEANINGS:
             if phase in meaning.phases:
                 todo = meaning.do or ("–" if meaning.health is Health.SERVES else "see `nextStep`")
+                if meaning.runbook is not None:
+                    todo += f" See the [runbook](../runbooks/{meaning.runbook.value})."
                 yield f"| `{meaning.reason.value}` | {meaning.means} | {todo} | {meaning.health.value} |\n"
         yield "\n"
 
@@ -81,7 +83,7 @@ def _conditions() -> Iterator[str]:
 def _member() -> Iterator[str]:
     yield (
         "\n## OperatorMemberUsable\n\nThis condition has the following reasons. For details, see "
-        "[governance.md](../how-to/governance.md).\n\n"
+        "[the page on the operator member](../operate/operator-member.md).\n\n"
     )
     yield "| reason | meaning | what to do |\n|---|---|---|\n"
     for meaning in MEMBER_MEANINGS:

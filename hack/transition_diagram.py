@@ -1,6 +1,6 @@
 """This script renders the recovery transitions as a Mermaid diagram and a table, between two markers in a page.
 
-Run: python -m hack.transition_diagram docs/recovery.md
+Run: python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult
 from ccf_operator.domain.recovery.transitions import TRANSITIONS
 
 BEGIN, END = (
-    "<!-- made by `make docs` from ccf_operator/domain/recovery/transitions.py -->",
-    "<!-- end of what was made -->",
+    "<!-- BEGIN GENERATED: `make docs` generates this from ccf_operator/domain/recovery/transitions.py -->",
+    "<!-- END GENERATED -->",
 )
 
 

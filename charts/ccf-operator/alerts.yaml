@@ -1,4 +1,4 @@
-# Alerts for CCF networks and the operator. Each alert has a section with the same name in docs/how-to/monitor.md.
+# Alerts for CCF networks and the operator. Each alert links to its page in docs/runbooks.
 groups:
   - name: ccf-networks
     rules:
@@ -8,55 +8,55 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The operator sees no quorum in network {{ $labels.namespace }}/{{ $labels.network }}. It cannot prove that the quorum is lost, so it has not started a recovery.
-          runbook_url: docs/how-to/monitor.md#ccfquorumsuspected
+          runbook_url: docs/runbooks/quorum-suspected.md
       - alert: CCFQuorumLost
         expr: ccf_network_quorum{verdict="Lost"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has permanently lost its quorum and is not serving clients.
-          runbook_url: docs/how-to/monitor.md#ccfquorumlost
+          runbook_url: docs/runbooks/recovery-in-progress.md
       - alert: CCFNetworkBlocked
         expr: ccf_network_phase{phase="Blocked"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} is blocked until an administrator acts. See its status.nextStep.
-          runbook_url: docs/how-to/monitor.md#ccfnetworkblocked
+          runbook_url: docs/runbooks/network-blocked.md
       - alert: CCFMembersAwaited
         expr: ccf_network_required_action{actor="Members"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been waiting for its members to act for more than an hour.
-          runbook_url: docs/how-to/monitor.md#ccfmembersawaited
+          runbook_url: docs/runbooks/awaiting-members.md
       - alert: CCFNoLossTolerated
         expr: ccf_network_tolerated_volume_losses <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: If network {{ $labels.namespace }}/{{ $labels.network }} loses one more Kubernetes node together with its volume, a recovery may lose data.
-          runbook_url: docs/how-to/monitor.md#ccfnolosstolerated
+          runbook_url: docs/runbooks/volumes-at-risk.md
       - alert: CCFCertificatesExpiring
         expr: ccf_network_condition{condition="CertificatesExpiring", status="true"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Certificates of network {{ $labels.namespace }}/{{ $labels.network }} expire soon or have expired.
-          runbook_url: docs/how-to/monitor.md#ccfcertificatesexpiring
+          runbook_url: docs/runbooks/certificates-expiring.md
       - alert: CCFVolumeFilling
         expr: ccf_network_condition{condition="VolumeFilling", status="true"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space. Its CCF node exits when the volume is full.
-          runbook_url: docs/how-to/monitor.md#ccfvolumefilling
+          runbook_url: docs/runbooks/volume-filling.md
       - alert: CCFLedgerDamaged
         expr: ccf_network_condition{condition="LedgersIntact", status="false"} == 1
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} holds a damaged ledger.
-          runbook_url: docs/how-to/monitor.md#ccfledgerdamaged
+          runbook_url: docs/runbooks/ledger-damaged.md
   - name: ccf-operator
     rules:
       - alert: CCFOperatorAbsent
@@ -67,11 +67,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The CCF operator, or one of its shards, has no active replica. Its networks are not recovered if they lose quorum.
-          runbook_url: docs/how-to/monitor.md#ccfoperatorabsent
+          runbook_url: docs/runbooks/operator-not-working.md
       - alert: CCFReconcileErrors
         expr: sum by (namespace, pod) (rate(ccf_operator_reconcile_total{result="error"}[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The CCF operator has been reporting reconcile errors for ten minutes.
-          runbook_url: docs/how-to/monitor.md#ccfreconcileerrors
+          runbook_url: docs/runbooks/operator-not-working.md

@@ -76,10 +76,13 @@ metrics:
     # Scrape interval.
     interval: 30s
   prometheusRule:
-    # Create a PrometheusRule with the alerts. Each alert has a section with the same name in docs/how-to/monitor.md.
+    # Create a PrometheusRule with the alerts. Each alert links to its page in docs/runbooks.
     enabled: false
-    # URL at which your team can read docs/how-to/monitor.md. Each alert links to its section of that page. If empty,
-    # the links use the page's path in the repository.
+    # URL at which your team can read the Markdown files in docs/runbooks. Each alert links to this URL, followed by the
+    # file name of its runbook. If this value and runbookUrl are empty, the links are paths in the repository.
+    runbookBaseUrl: ""
+    # URL of a single page with an anchor for each alert, such as docs/runbooks/README.md. Each alert links to the
+    # anchor with its name in lowercase. runbookBaseUrl takes precedence.
     runbookUrl: ""
   dashboard:
     # Create a ConfigMap with a Grafana dashboard.

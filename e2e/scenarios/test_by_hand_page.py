@@ -1,4 +1,4 @@
-"""docs/how-to/recover-by-hand.md, followed while no operator runs, by a person who is also the only member."""
+"""Follows docs/runbooks/recover-by-hand.md while no operator runs, as an administrator who is the only member."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def terminal(setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
 def test_a_network_is_recovered_by_hand_and_given_back(
     network: NewNetwork, operator: Operator, terminal: Terminal, tmp_path: Path
 ) -> None:
-    page = Reading("how-to/recover-by-hand.md", __file__)
+    page = Reading("runbooks/recover-by-hand.md", __file__)
 
     def follow(section: str) -> str:
         return terminal.follow(page.section(section), within=300)
@@ -45,19 +45,19 @@ def test_a_network_is_recovered_by_hand_and_given_back(
         bank.kill(*dead)
         ended = "--for=jsonpath={.status.containerStatuses[0].state.terminated.reason}"
         bank.kubectl.run("wait", "pod", *dead, ended, "--timeout=60s", timeout=90)
-        assert "3 nodes count" in follow("1. Save what is known")
-        assert follow("2. Is the majority lost for good?").count("<none>") == 1
-        follow("3. End what is left, and keep others out")
-        follow("4. A recovery node on every volume, all at once")
-        results = follow("5. What did each recover?").splitlines()[-3:]
+        assert "3 nodes count" in follow("1. Save the known state")
+        assert follow("2. Confirm that the quorum is lost").count("<none>") == 1
+        follow("3. Terminate the remaining nodes")
+        follow("4. Start a candidate on each volume")
+        results = follow("5. Compare the candidates").splitlines()[-3:]
         assert [line.split()[2] for line in results] == ["recoveries=1"] * 3
         assert tx_id(results[-1].split()[0]) >= tx_id(last)
-        follow("6. May it be chosen?")
-        follow("7. End the others, start nodes beside the winner")
-        follow("8. The members accept it")
-        assert follow("9. Is it open?").count("Open") == 3
+        follow("6. Choose the winner")
+        follow("7. Replace the other candidates with joiners")
+        follow("8. Accept the service as members")
+        assert follow("Check").count("Open") == 3
 
-    follow("Give it back to the operator")
+    follow("Return the network to the operator")
     page.finish()
     bank.let_members_recover(recoveries=2)
     assert bank.missing() == []

@@ -1,4 +1,4 @@
-"""What docs/how-to/approve-a-loss.md and docs/recovery.md tell a person on call, done on a network that really runs."""
+"""Runs the commands of docs/runbooks/README.md and docs/runbooks/approval-required.md against a running network."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from terminal import Terminal
 
 @pytest.mark.quick
 async def test_the_page(world: World, terminal: Terminal) -> None:
-    page = Reading("how-to/approve-a-loss.md", __file__)
+    page = Reading("runbooks/approval-required.md", __file__)
 
     async def follow(section: str) -> str:
         return await asyncio.to_thread(terminal.follow, page.section(section))
@@ -32,33 +32,35 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     world.kubelet.kill(*gone)
     await asked("a person is asked")
 
-    on_call = Reading("recovery.md", __file__)
-    [begin] = on_call.section("Recovering a network: for the person on call")
-    told = await asyncio.to_thread(terminal.run, begin.text)
+    triage = Reading("runbooks/README.md", __file__)
+    with_plugin, without_plugin = triage.section("Find the reason")
+    assert f"docs/{page.page}" in await asyncio.to_thread(terminal.run, with_plugin.text)
+    told = await asyncio.to_thread(terminal.run, without_plugin.text)
     assert f"{world.watch.status['reason']}: {world.watch.status['message']}" in told
     assert world.watch.status["nextStep"] in told
-    on_call.finish()
+    triage.finish()
 
-    seen = await follow("See what may be missing")
+    assert "kubectl ccf recovery approve bank" in await follow("Approval is required")
+    seen = await follow("1. Assess the possible loss")
     assert str(world.watch.attempt["possibleLoss"][0]) in seen
     [best] = [one for one in world.watch.attempt["candidates"] if one["volume"] == right.name]
     assert f"{right.name} Recovered {best['txID']}" in seen
 
-    abort, resume = page.section("Stop, and think")
+    abort, resume = page.section("3. Optionally pause the recovery")
     await asyncio.to_thread(terminal.run, abort.text)
     await world.watch.until("nothing is tried", lambda s: s.status.get("reason") == "RecoveryPaused")
     await asyncio.to_thread(terminal.run, resume.text)
     await asked("a person is asked again")
 
-    terminal.run(f"export WORTHLESS={worthless.name} RIGHT={right.name}")
-    await follow("Leave out a volume, or insist on one")
+    terminal.run(f"export STALE_VOLUME={worthless.name} CORRECT_VOLUME={right.name}")
+    await follow("4. Optionally exclude or pin a volume")
     await asked("a person is asked about the one that is insisted on")
-    assert "kind: CCFRecoveryDecision" in await follow("Approve")
+    assert "kind: CCFRecoveryDecision" in await follow("5. Approve the recovery")
     await world.members_asked()
     assert world.watch.attempt["winner"]["volume"] == right.name
     await world.recovered()
 
-    told = await follow("Afterwards")
-    assert "the auditors know" in told
+    told = await follow("Check")
+    assert "Two disks are destroyed" in told
     assert str(world.watch.status["service"]["approvedLoss"]) in told
     page.finish()

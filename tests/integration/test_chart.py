@@ -375,9 +375,31 @@ def test_the_values_of_the_page_on_monitoring_set_up_all_that_it_says(helm: Helm
     rendered = _render(helm, "--values", str(tmp_path / "values.yaml"))
     assert _one(rendered, "PodMonitor")["metadata"]["labels"]["release"] == "prometheus"
     assert [one for one in rendered if "grafana_dashboard" in one["metadata"].get("labels", {})]
-    page = yaml.safe_load(values)["metrics"]["prometheusRule"]["runbookUrl"]
+    assert all(link.startswith("https://") for link in _runbook_links(rendered).values())
+
+
+def _runbook_links(rendered: list[dict[str, Any]]) -> dict[str, str]:
     rules = [rule for group in _one(rendered, "PrometheusRule")["spec"]["groups"] for rule in group["rules"]]
-    assert [rule["annotations"]["runbook_url"] for rule in rules] == [f"{page}#{it['alert'].lower()}" for it in rules]
+    return {rule["alert"]: rule["annotations"]["runbook_url"] for rule in rules}
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        ([], "docs/runbooks/{page}"),
+        (["runbookBaseUrl=https://git.example/runbooks"], "https://git.example/runbooks/{page}"),
+        (["runbookBaseUrl=https://git.example/runbooks/"], "https://git.example/runbooks/{page}"),
+        (["runbookUrl=https://wiki.example/ccf"], "https://wiki.example/ccf#{anchor}"),
+        (["runbookUrl=https://wiki.example/ccf", "runbookBaseUrl=https://git.example"], "https://git.example/{page}"),
+    ],
+)
+def test_alerts_link_to_the_configured_runbooks(helm: Helm, values: list[str], expected: str) -> None:
+    settings = ",".join(f"metrics.prometheusRule.{value}" for value in ["enabled=true", *values])
+    rules = [rule for group in yaml.safe_load((CHART / "alerts.yaml").read_text())["groups"] for rule in group["rules"]]
+    assert _runbook_links(_render(helm, "--set", settings)) == {
+        rule["alert"]: expected.format(page=Path(rule["annotations"]["runbook_url"]).name, anchor=rule["alert"].lower())
+        for rule in rules
+    }
 
 
 def test_grafana_finds_the_dashboard_where_it_is_wanted(helm: Helm) -> None:

@@ -31,7 +31,6 @@ from integration.conftest import CHART
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import operator
-from pages import ROOT
 from unit.simulation import scenarios
 
 ALERTS = CHART / "alerts.yaml"
@@ -65,12 +64,6 @@ PANELS_OF_THE_OPERATOR = {
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Where `prometheus`, `promtool` and `prometheus-alertmanager` are."""
     return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"
-
-
-def test_every_alert_has_a_section_that_says_what_to_do() -> None:
-    rules = [rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]]
-    sections = re.findall(r"^## (CCF\w+)$", (ROOT / "docs/how-to/monitor.md").read_text(), re.MULTILINE)
-    assert sections == [rule["alert"] for rule in rules]
 
 
 def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() -> None:

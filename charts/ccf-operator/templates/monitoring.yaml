@@ -35,8 +35,17 @@ metadata:
     {{- with $metrics.labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-{{- $page := "docs/how-to/monitor.md" }}
-spec: {{- .Files.Get "alerts.yaml" | replace $page (default $page $prometheusRule.runbookUrl) | fromYaml | toYaml | nindent 2 }}
+{{- $alerts := .Files.Get "alerts.yaml" | fromYaml }}
+{{- range $alerts.groups }}
+{{- range .rules }}
+{{- if $prometheusRule.runbookBaseUrl }}
+{{- $_ := set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $prometheusRule.runbookBaseUrl) (base .annotations.runbook_url)) }}
+{{- else if $prometheusRule.runbookUrl }}
+{{- $_ := set .annotations "runbook_url" (printf "%s#%s" $prometheusRule.runbookUrl (lower .alert)) }}
+{{- end }}
+{{- end }}
+{{- end }}
+spec: {{- toYaml $alerts | nindent 2 }}
 {{- end }}
 {{- $serviceMonitor := default dict $metrics.serviceMonitor }}
 {{- if $serviceMonitor.enabled }}

@@ -23,6 +23,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
 from ccf_operator.cli.status_text import labelled_paragraphs, paragraphs
 from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.reasons import runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
@@ -105,7 +106,9 @@ def _version_warning(network: Network) -> list[RenderableType]:
 def _next_step_section(network: Network, flags: Sequence[str]) -> RenderableType:
     advice = advise(network, flags)
     who = [Text(f"For {advice.who}:", style="ask")] if advice.who not in (NOBODY, NAMED_IN_TEXT) else []
-    return titled("Next", *who, *paragraphs(advice.what), Commands(advice.commands))
+    runbook = runbook_of(network.status.phase, network.status.reason)
+    page = [Text.assemble(("Runbook: ", "dim"), runbook.path)] if runbook is not None else []
+    return titled("Next", *who, *paragraphs(advice.what), Commands(advice.commands), *page)
 
 
 def _quorum(network: Network, now: datetime) -> RenderableType:

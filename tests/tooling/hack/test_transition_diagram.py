@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.domain.recovery.transitions import TRANSITIONS
 from hack import transition_diagram
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "recovery.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "runbooks" / "recovery-in-progress.md"
 
 
 def test_the_page_shows_the_table_as_it_is() -> None:

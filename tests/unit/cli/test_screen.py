@@ -248,6 +248,20 @@ def test_the_administrator_is_pointed_to_the_plan_when_approval_is_required() ->
     assert "kubectl ccf recovery plan bank" in text
 
 
+@pytest.mark.parametrize(
+    ("name", "pages"),
+    [
+        ("running", []),
+        ("suspected", ["quorum-suspected.md"]),
+        ("awaiting approval", ["approval-required.md"]),
+        ("awaiting members", ["awaiting-members.md"]),
+        ("volumes found", ["volumes-found.md"]),
+    ],
+)
+def test_the_runbook_of_the_reason_is_shown(name: str, pages: list[str]) -> None:
+    assert re.findall(r"docs/runbooks/(\S+)", shown(observe(WORLDS[name]()))) == pages
+
+
 def test_candidates_show_txids_and_the_winner() -> None:
     observed = observe(phases.awaiting_members())
     attempt = observed.network.status.attempt

@@ -1,4 +1,4 @@
-"""Lists every reason that a network can report, with its health, its meaning and what to do about it.
+"""Lists every reason that a network can report, with its health, its meaning, what to do and its runbook.
 
 `docs/reference/conditions.md` is generated from these tables. Reasons are part of the API and users write alerts for
 them, so never rename one.
@@ -31,6 +31,31 @@ class Health(StrEnum):
     PERSON = "person"
 
 
+class Runbook(StrEnum):
+    """The pages in `docs/runbooks` that a reason or an alert refers to. Each value is a file name."""
+
+    APPROVAL_REQUIRED = "approval-required.md"
+    AWAITING_MEMBERS = "awaiting-members.md"
+    CERTIFICATES_EXPIRING = "certificates-expiring.md"
+    LEDGER_DAMAGED = "ledger-damaged.md"
+    NETWORK_BLOCKED = "network-blocked.md"
+    NODES_NOT_STARTING = "nodes-not-starting.md"
+    NODES_UNREACHABLE = "nodes-unreachable.md"
+    OPERATOR_NOT_WORKING = "operator-not-working.md"
+    QUORUM_SUSPECTED = "quorum-suspected.md"
+    RECOVERY_IN_PROGRESS = "recovery-in-progress.md"
+    STATUS_OUTDATED = "status-outdated.md"
+    TWO_SERVICES = "two-services.md"
+    VOLUME_FILLING = "volume-filling.md"
+    VOLUMES_AT_RISK = "volumes-at-risk.md"
+    VOLUMES_FOUND = "volumes-found.md"
+
+    @property
+    def path(self) -> str:
+        """The path of the page in the repository."""
+        return f"docs/runbooks/{self.value}"
+
+
 @dataclass(frozen=True)
 class Meaning:
     """The meaning of a reason in the given phases, and what to do about it.
@@ -43,6 +68,8 @@ class Meaning:
     health: Health
     means: str
     do: str = ""
+    runbook: Runbook | None = None
+    """None if the reason needs no attention."""
 
 
 _NO_ACTION = "No action is needed."
@@ -54,6 +81,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The spec refers to an object that does not exist or cannot be used. The message names it.",
         "Create or correct the object. The operator checks again automatically.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.PROBING_IMAGE,
@@ -72,6 +100,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "the existing ledger.",
         "If the version is unknown, set `spec.ccfVersion`. Otherwise, use the version that `nextStep` names. To "
         "downgrade on purpose, set `spec.rollout.allowDowngrade`.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.RESTORING,
@@ -94,12 +123,13 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The first node never started, so the operator replaces it.",
         "If it keeps failing, correct the spec or the objects that it refers to.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.JOINING,
-        (Phase.CREATING, Phase.RECOVERING),
+        (Phase.CREATING,),
         Health.WORKS,
-        "Nodes are joining the new or recovered service. The message shows the progress and any failures.",
+        "Nodes are joining the new service. The message shows the progress and any failures.",
         _NO_ACTION,
     ),
     Meaning(
@@ -109,6 +139,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The service is running but has never been opened.",
         "The members acknowledge the state digest with `kubectl ccf ack`, and then open the service with `kubectl ccf "
         "open`.",
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.RUNNING,
@@ -131,6 +162,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The service is open, but the rollout has stopped because its new nodes fail. If a node terminates, its "
         "replacement uses the previous image.",
         "Correct the spec, roll back with `kubectl ccf rollout abort`, or retry with `kubectl ccf rollout resume`.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.NODES_MISSING,
@@ -139,6 +171,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The service is open, but fewer nodes serve clients than `spec.nodes` requests. Only conditions use this "
         "reason. `status.reason` stays `Running`.",
         "No action is needed, unless `nextStep` asks the members to trust a node.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.NODES_ENDED,
@@ -146,7 +179,9 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "Some nodes have terminated, but the service still has a quorum. The operator starts replacements.",
         "When `nextStep` lists the nodes, the members run `kubectl ccf trust`. It trusts the new nodes and removes "
-        "the terminated ones in one proposal. An [operator member](../how-to/governance.md) does this automatically.",
+        "the terminated ones in one proposal. An [operator member](../operate/operator-member.md) does this "
+        "automatically.",
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.NODES_SILENT,
@@ -156,6 +191,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "them, because they may still be running.",
         "If the kubelets report the nodes as running, check the network. Otherwise, check their Kubernetes nodes. "
         "`nextStep` has the commands.",
+        runbook=Runbook.NODES_UNREACHABLE,
     ),
     Meaning(
         Reason.QUORUM_SUSPECTED,
@@ -166,6 +202,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "If the kubelets report the nodes as running, check the network first. Otherwise, check their Kubernetes "
         "nodes and taint those that are permanently down. You can also start a recovery, which terminates all nodes. "
         "`nextStep` has the commands.",
+        runbook=Runbook.QUORUM_SUSPECTED,
     ),
     Meaning(
         Reason.OPERATOR_ISOLATED,
@@ -174,6 +211,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The operator cannot reach any node of any network that it watches. The operator itself is cut off, and the "
         "services may be healthy.",
         "Check the NetworkPolicies and the Kubernetes node of the operator's pod. Leave the CCF nodes alone.",
+        runbook=Runbook.NODES_UNREACHABLE,
     ),
     Meaning(
         Reason.ENDING_NODES,
@@ -183,6 +221,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "nodes, and begins the attempt when it has proof that they have stopped.",
         "If a node does not terminate because its Kubernetes node is permanently down, taint that Kubernetes node as "
         "`nextStep` shows.",
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.BETWEEN_ATTEMPTS,
@@ -190,6 +229,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The quorum is permanently lost. A recovery attempt begins shortly.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.FENCING,
@@ -198,6 +238,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "Before a candidate starts on a volume, the operator needs proof that every node that wrote to the volume has "
         "terminated.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.TAKING_VOLUME_SNAPSHOTS,
@@ -205,6 +246,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The candidates are waiting for the VolumeSnapshots that `spec.recovery.snapshotBefore` requests.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.VOLUME_SNAPSHOT_REQUIRED,
@@ -213,6 +255,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "A VolumeSnapshot that `spec.recovery.snapshotBefore` requires is not ready after its deadline.",
         "Fix the problem that the message reports, or set the policy to `BestEffort`. The recovery then continues "
         "immediately.",
+        runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
         Reason.CANDIDATES,
@@ -220,6 +263,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The candidates are recovering the ledgers on the surviving volumes.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.TRYING_AGAIN,
@@ -228,6 +272,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "A candidate terminated for a reason unrelated to its ledger. The operator starts another candidate on that "
         "volume before it chooses a winner.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.BEST_IS_SILENT,
@@ -236,6 +281,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The candidate with the highest TxID has not answered recently. It must answer before the operator can choose "
         "it.",
         _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.LOSS_DOUBTED,
@@ -244,6 +290,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "New observations contradict the proof that the quorum is lost. While they do, the operator destroys nothing "
         "and offers no service to the members.",
         "If this state lasts, abort the attempt with `kubectl ccf recovery abort`. Read `nextStep` first.",
+        runbook=Runbook.TWO_SERVICES,
     ),
     Meaning(
         Reason.TWO_SERVICES,
@@ -253,6 +300,15 @@ MEANINGS: tuple[Meaning, ...] = (
         "already have accepted the recovered service.",
         "Decide which service to keep. `kubectl ccf recovery approve` keeps the recovered service, and `kubectl ccf "
         "recovery abort` keeps the old one.",
+        runbook=Runbook.TWO_SERVICES,
+    ),
+    Meaning(
+        Reason.JOINING,
+        (Phase.RECOVERING,),
+        Health.WORKS,
+        "Nodes are joining the recovered service. The message shows the progress and any failures.",
+        _NO_ACTION,
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.LOSERS_REMAIN,
@@ -262,6 +318,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "candidates have terminated.",
         "If a candidate does not terminate because its Kubernetes node is permanently down, taint that Kubernetes "
         "node as `nextStep` shows.",
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.NO_PRIMARY,
@@ -269,6 +326,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "The recovered service has had no primary for `spec.recovery.quorumLossWindow`.",
         "Terminate the nodes that hang, as `nextStep` shows. The operator then starts a new attempt.",
+        runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(
         Reason.ELECTING,
@@ -276,6 +334,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The nodes of the recovered service are electing a primary. The members can continue after the election.",
         _NO_ACTION,
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.ACCEPT_SERVICE,
@@ -283,6 +342,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.MEMBERS,
         "The ledger is recovered, and the members must accept the recovered service. There is no time limit.",
         "The members check and accept the service with `kubectl ccf open`. Then they submit their recovery shares.",
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.RECOVERY_SHARES,
@@ -291,6 +351,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The members have accepted the service. It needs recovery shares to decrypt its ledger.",
         "The recovery members submit their shares with `kubectl ccf submit-share`. If the primary changes, they must "
         "submit them again.",
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.DECRYPTING,
@@ -298,6 +359,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.WORKS,
         "The members have submitted enough recovery shares, and CCF is decrypting the ledger.",
         _NO_ACTION,
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.OPENING,
@@ -306,6 +368,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The ledger is decrypted. The service is open when the transaction that opens it has committed and a quorum "
         "reports that.",
         _NO_ACTION,
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.DEAD_END_SUSPECTED,
@@ -314,6 +377,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The node that had to open the service terminated at a point from which CCF cannot continue.",
         "No action is needed yet. If this state lasts, the operator starts a new attempt, and the members must vote "
         "and submit their shares again.",
+        runbook=Runbook.AWAITING_MEMBERS,
     ),
     Meaning(
         Reason.NAME_TAKEN,
@@ -321,6 +385,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "The network needs the names of objects that already exist and do not belong to it.",
         "Delete or rename those objects, or give the network another name.",
+        runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
         Reason.VOLUMES_FOUND,
@@ -330,6 +395,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The operator does not start a new service, because you may need the old ledgers.",
         "Recover from the volumes with `kubectl ccf recovery adopt`, or start a new service with `kubectl ccf "
         "recovery ignore`.",
+        runbook=Runbook.VOLUMES_FOUND,
     ),
     Meaning(
         Reason.STATUS_OUTDATED,
@@ -339,6 +405,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "was edited. The operator does not act on it. The message lists the evidence.",
         "Restore the newest copy of the status. If nodes still serve, the operator rebuilds the status from them. "
         "Otherwise, recover from the volumes with `kubectl ccf recovery adopt`.",
+        runbook=Runbook.STATUS_OUTDATED,
     ),
     Meaning(
         Reason.START_FAILED,
@@ -348,6 +415,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "Correct the spec or the objects that it refers to. The operator then starts a new first node. If the node "
         "may have served clients without the operator seeing it, recreate the CCFNetwork as `nextStep` shows, so that "
         "the operator reads its volume.",
+        runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(
         Reason.LOST_BEFORE_OPEN,
@@ -357,6 +425,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "opened, there is nothing to recover.",
         "Delete the CCFNetwork and create it again. The operator then reads the volumes, and you decide whether to "
         "recover from them.",
+        runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
         Reason.RECOVERY_DISABLED,
@@ -364,6 +433,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "The quorum is permanently lost, and `spec.recovery.mode` is `Disabled`.",
         "Set the mode to `Automatic` or `Manual`, or start one recovery with `kubectl ccf recovery start`.",
+        runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
         Reason.RECOVERY_PAUSED,
@@ -371,6 +441,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "An administrator aborted the last attempt, so the operator does not start another.",
         "Resume recovery with `kubectl ccf recovery resume`.",
+        runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
         Reason.VOLUMES_TAKEN,
@@ -379,6 +450,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "The quorum is lost, and no PVC can be used for a recovery. Each one is being deleted, is gone, or is waiting "
         "for its volume. The operator does not begin an attempt that could start no candidate.",
         "Follow `nextStep` to set the reclaim policy of the volumes to `Retain` and to bind them to their PVCs again.",
+        runbook=Runbook.VOLUMES_AT_RISK,
     ),
     Meaning(
         Reason.NOTHING_RECOVERED,
@@ -386,6 +458,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "No candidate has recovered a ledger that the operator can choose.",
         "Bring back a volume or a Kubernetes node, or abort the attempt with `kubectl ccf recovery abort`.",
+        runbook=Runbook.APPROVAL_REQUIRED,
     ),
     Meaning(
         Reason.APPROVAL_REQUIRED,
@@ -394,6 +467,7 @@ MEANINGS: tuple[Meaning, ...] = (
         "Committed transactions may be missing from the recovered ledger, or `spec.recovery.mode` is `Manual`. "
         "`status.attempt.possibleLoss` lists what may be missing.",
         "Bring back the missing volumes, or approve the recovery with `kubectl ccf recovery approve`.",
+        runbook=Runbook.APPROVAL_REQUIRED,
     ),
     Meaning(
         Reason.MAY_HAVE_OPENED,
@@ -401,6 +475,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "A service that an earlier attempt recovered may have been opened and used, and its ledger is unavailable.",
         "Bring back its volumes, or accept the loss of that service with `kubectl ccf recovery approve`.",
+        runbook=Runbook.APPROVAL_REQUIRED,
     ),
     Meaning(
         Reason.DELETED,
@@ -459,17 +534,25 @@ MEMBER_MEANINGS: tuple[MemberMeaning, ...] = (
         MemberReason.REFUSED,
         "CCF refused a message that the operator signed, usually because of the constitution. The condition's message "
         "quotes CCF. The operator retries with a growing delay, and asks the members to act in the meantime.",
-        "[Change the constitution](../how-to/governance.md), or remove `operatorMember` from the spec.",
+        "[Change the constitution](../operate/operator-member.md), or remove `operatorMember` from the spec.",
     ),
 )
 
 
 def health_of(phase: Phase, reason: str) -> Health:
     """Return the health for a phase and a reason. If the table lacks the pair, the phase alone decides."""
-    for meaning in MEANINGS:
-        if meaning.reason.value == reason and phase in meaning.phases:
-            return meaning.health
-    return _BY_PHASE.get(phase, Health.WORKS)
+    meaning = _meaning_of(phase, reason)
+    return meaning.health if meaning is not None else _BY_PHASE.get(phase, Health.WORKS)
+
+
+def runbook_of(phase: Phase, reason: str) -> Runbook | None:
+    """Return the runbook for a phase and a reason. The result is None if they need no attention or are unknown."""
+    meaning = _meaning_of(phase, reason)
+    return meaning.runbook if meaning is not None else None
+
+
+def _meaning_of(phase: Phase, reason: str) -> Meaning | None:
+    return next((one for one in MEANINGS if one.reason.value == reason and phase in one.phases), None)
 
 
 _BY_PHASE = {

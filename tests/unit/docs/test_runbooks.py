@@ -1,0 +1,80 @@
+"""Checks that the runbooks, their triage tables, the reasons and the alerts agree."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+import yaml
+
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import Phase
+from ccf_operator.domain.presentation.reasons import MEANINGS, Health, Runbook, runbook_of
+from pages import ROOT, commands
+
+RUNBOOKS = ROOT / "docs/runbooks"
+TRIAGE = (RUNBOOKS / "README.md").read_text()
+PAGES = sorted(page.name for page in RUNBOOKS.glob("*.md") if page.name != "README.md")
+ALERTS = {
+    rule["alert"]: rule["annotations"]["runbook_url"]
+    for group in yaml.safe_load((ROOT / "charts/ccf-operator/alerts.yaml").read_text())["groups"]
+    for rule in group["rules"]
+}
+FIRST_SCREEN = 24
+"""The number of lines in a standard terminal."""
+
+
+def triage_table(heading: str) -> set[tuple[str, str]]:
+    """Return each name in the table under the heading, with the path of the page that its row links to."""
+    section = TRIAGE.partition(f"## {heading}\n")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\| (.+) \| \[.+\]\((.+)\) \|$", section, re.MULTILINE)
+    return {(name, f"docs/runbooks/{page}") for names, page in rows for name in re.findall(r"`(\w+)`", names)}
+
+
+def test_every_reason_that_needs_attention_has_a_runbook() -> None:
+    outage = {Phase.DEGRADED, Phase.AWAITING_MEMBERS, Phase.BLOCKED}
+    for meaning in MEANINGS:
+        if meaning.health in (Health.PERSON, Health.MEMBERS) or outage & set(meaning.phases):
+            assert meaning.runbook is not None, meaning.reason
+
+
+def test_the_runbook_depends_on_the_phase_and_the_reason() -> None:
+    assert runbook_of(Phase.RECOVERING, Reason.JOINING) is Runbook.RECOVERY_IN_PROGRESS
+    assert runbook_of(Phase.CREATING, Reason.JOINING) is None
+    assert runbook_of(Phase.BLOCKED, "ReasonOfANewerOperator") is None
+
+
+def test_the_triage_table_matches_the_reasons() -> None:
+    assert triage_table("Runbooks by reason") == {(m.reason.value, m.runbook.path) for m in MEANINGS if m.runbook}
+
+
+def test_the_triage_table_matches_the_alerts() -> None:
+    assert triage_table("Runbooks by alert") == set(ALERTS.items())
+
+
+def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs() -> None:
+    assert re.findall(r'<a id="(\w+)">', TRIAGE) == [alert.lower() for alert in ALERTS]
+
+
+def test_the_code_knows_every_runbook() -> None:
+    assert {*Runbook, "recover-by-hand.md"} == set(PAGES)
+    assert {one.path for one in Runbook} == {*ALERTS.values(), *(m.runbook.path for m in MEANINGS if m.runbook)}
+
+
+@pytest.mark.parametrize("runbook", Runbook)
+def test_a_runbook_mentions_its_reasons_and_alerts(runbook: Runbook) -> None:
+    names = [meaning.reason.value for meaning in MEANINGS if meaning.runbook is runbook]
+    names += [alert for alert, path in ALERTS.items() if path == runbook.path]
+    text = (ROOT / runbook.path).read_text()
+    assert [name for name in names if f"`{name}`" not in text] == []
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_a_runbook_has_the_standard_sections(page: str) -> None:
+    headings = re.findall(r"^## (.+)$", (RUNBOOKS / page).read_text(), re.MULTILINE)
+    assert headings[:4] == ["Symptom", "Impact", "Steps", "Check"]
+
+
+def test_the_approval_command_is_on_the_first_screen() -> None:
+    approvals = [block for block in commands("runbooks/approval-required.md") if "recovery approve" in block.text]
+    assert approvals[0].line < FIRST_SCREEN

@@ -155,7 +155,7 @@ crd: $(STAMP) ## Generate the CRDs and their reference pages from the models
 	$(BIN)/python -m hack.crd_reference docs/reference
 
 docs: crd ## Generate the reference pages, the recovery diagram and the dashboard from the code
-	$(BIN)/python -m hack.transition_diagram docs/recovery.md
+	$(BIN)/python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
 	$(BIN)/python -m hack.cli_reference docs/reference/cli.md
 	$(BIN)/python -m hack.conditions_page docs/reference/conditions.md
 	$(BIN)/python -m hack.chart_values_page docs/reference/chart-values.md

@@ -125,7 +125,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         ConditionType.RECOVERABLE,
         "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
         "policy is Delete. The other reasons report damaged or incomplete ledgers, or "
-        "[objects that are being deleted](../recovery.md#claims-volumes-and-namespaces-that-go).",
+        "[objects that are being deleted](../runbooks/volumes-at-risk.md).",
         _code_list(
             "VolumesPresent",
             "VolumesDieWithClaims",
@@ -144,7 +144,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.RECOVERY_IN_PROGRESS,
-        "A [recovery](../recovery.md) attempt is in progress. The reason is its current phase.",
+        "A [recovery](../runbooks/recovery-in-progress.md) attempt is in progress. The reason is its current phase.",
         _code_list(Reason.ENDING_NODES, *AttemptPhase, "None"),
     ),
     ConditionMeaning(

@@ -370,7 +370,7 @@ def test_a_service_monitor_finds_the_operators_pods_through_a_service(helm: Helm
 
 
 def test_the_values_of_the_page_on_monitoring_set_up_all_that_it_says(helm: Helm, tmp_path: Path) -> None:
-    [values] = [block.text for block in blocks("how-to/monitor.md") if block.language == "yaml"]
+    [values] = [block.text for block in blocks("operate/monitor.md") if block.language == "yaml"]
     (tmp_path / "values.yaml").write_text(values)
     rendered = _render(helm, "--values", str(tmp_path / "values.yaml"))
     assert _one(rendered, "PodMonitor")["metadata"]["labels"]["release"] == "prometheus"

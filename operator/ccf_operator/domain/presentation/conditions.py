@@ -166,8 +166,8 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.VOLUME_FILLING,
         "The volume of a serving node has less than 20% free space. The message explains how to "
-        "[expand the volumes](../operate/expand-volumes.md). Unknown means that a volume has not been measured yet. The "
-        "operator measures a volume when it verifies its ledger.",
+        "[expand the volumes](../operate/expand-volumes.md). Unknown means that a volume has not been measured yet. "
+        "The operator measures a volume when it verifies its ledger.",
         _code_list(*FillingReason),
     ),
     ConditionMeaning(

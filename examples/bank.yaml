@@ -66,8 +66,8 @@ spec:
     resources:
       requests: {cpu: "1", memory: 2Gi}
       limits: {memory: 4Gi}
-    nodeSelector: {example.com/confidential: "true"}
+    nodeSelector: {example.com/dedicated: ccf}
     tolerations:
-      - {key: example.com/confidential, operator: Exists, effect: NoSchedule}
+      - {key: example.com/dedicated, operator: Exists, effect: NoSchedule}
     hostSpread: Required
     zoneSpread: Required

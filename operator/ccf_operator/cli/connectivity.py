@@ -59,7 +59,7 @@ class Routes:
         return False
 
     async def close(self) -> None:
-        """Close all routes."""
+        """Stop all port forwarding, and forget the addresses of the pods."""
         for _, stack in self._open.values():
             await stack.aclose()
         self._open.clear()

@@ -56,7 +56,10 @@ def load_certificate(file: Path) -> Certificate:
 
 
 def parse_certificate(content: bytes | str, name: str) -> Certificate:
-    """Return the first certificate in the content of a file, without anything else that it contains. Raise Failure."""
+    """Return the first certificate in the content of a file, without anything else that it contains.
+
+    Raises Failure if the file is invalid.
+    """
     with refusing_bad_input():
         certificate = user_keys.read_certificates(content, name)[0]
         key = user_keys.member_key(certificate, name)
@@ -65,7 +68,7 @@ def parse_certificate(content: bytes | str, name: str) -> Certificate:
 
 
 def load_service_certificate(file: Path) -> str:
-    """Return the first certificate in a file as PEM. Raise Failure."""
+    """Return the first certificate in a file as PEM. Raises Failure if the file is invalid."""
     content = read_bytes(file, "the known service's certificate")
     with refusing_bad_input():
         return user_keys.certificate_pem(user_keys.read_certificates(content, name_of(file))[0])
@@ -80,7 +83,7 @@ def load_member(certificate: Path, key: Path) -> Member:
 
 
 def load_encryption_key(file: Path) -> str:
-    """Return the RSA private key in a file as PEM. Raise Failure."""
+    """Return the RSA private key in a file as PEM. Raises Failure if the file is invalid."""
     content = read_bytes(file, "the encryption key")
     with refusing_bad_input():
         keys = user_keys.read_private_keys(content, name_of(file))

@@ -29,7 +29,10 @@ class _Loader(yaml.SafeLoader):
 
 
 def read_objects(file: Path) -> list[dict[str, Any]]:
-    """Return the objects in a manifest, including the items of a List. They contain only JSON values. Raise Failure."""
+    """Return the objects in a manifest, including the items of a List. They contain only JSON values.
+
+    Raises Failure if the file is invalid.
+    """
     name = name_of(file)
     text = read_text(file, "the manifest", limits.MANIFEST)
     with refusing_bad_input():

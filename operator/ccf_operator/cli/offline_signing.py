@@ -139,7 +139,10 @@ def load(file: Path) -> UnsignedMessage:
 
 
 def read_signature(file: Path) -> bytes:
-    """Return the ECDSA signature in a file, in any form that `decode_binary` accepts. Raise Failure."""
+    """Return the ECDSA signature in a file, in any form that `decode_binary` accepts.
+
+    Raises Failure if the file cannot be read or contains no signature.
+    """
     signature = decode_binary(read_bytes(file, "the signature"), name_of(file), _is_signature)
     if signature is None:
         raise Failure(Exit.USAGE, f"{name_of(file)} does not contain an ECDSA signature", _SIGNATURE_FORMATS)

@@ -18,7 +18,7 @@ _STANDARD_ACTIONS = frozenset({*ActionName, "set_user"})
 
 
 def read_proposal(file: Path) -> list[Action]:
-    """Return the actions in a proposal file. Raise Failure."""
+    """Return the actions in a proposal file. Raises Failure if the file is invalid."""
     name = name_of(file)
     text = read_text(file, "the proposal", limits.PROPOSAL, "Provide the path of a JSON file with the actions")
     _refuse_private_key(text, name)
@@ -30,7 +30,7 @@ def read_proposal(file: Path) -> list[Action]:
 
 
 def read_ballot(file: Path) -> str:
-    """Return the JavaScript in a ballot file. Raise Failure."""
+    """Return the JavaScript in a ballot file. Raises Failure if the file is invalid."""
     fix = "Specify yes, no, or the path of a JavaScript file that exports vote()"
     text = read_text(file, "the ballot", limits.PROPOSAL, fix)
     _refuse_private_key(text, name_of(file))

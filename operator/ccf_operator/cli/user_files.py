@@ -45,7 +45,7 @@ def read_bytes(file: Path, what: str, limit: limits.Limit = limits.KEY_FILE, fix
 
 
 def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None) -> str:
-    """Return the text of a file, which must not be empty. Raise Failure."""
+    """Return the text of a file, which must not be empty. Raises Failure if the file is invalid."""
     with refusing_bad_input():
         text = decode_text(read_bytes(file, what, limit, fix), name_of(file))
     if not text.strip():

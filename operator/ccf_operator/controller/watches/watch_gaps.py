@@ -22,5 +22,5 @@ class WatchGaps:
         self._last = time.monotonic()
 
     def since(self, moment: float) -> bool:
-        """Return whether a watch has started with a list since `moment`, which is a `time.monotonic` value."""
+        """Return whether a watch may have missed events since `moment`, which is a `time.monotonic` value."""
         return self._last >= moment

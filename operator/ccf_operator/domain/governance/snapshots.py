@@ -44,7 +44,10 @@ GROWTH_PROPOSAL_LIFETIME = timedelta(minutes=1)
 
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
-    """Return whether a snapshot proposal may stay open. Members should not be asked to vote for a finished backup."""
+    """Return whether a backup, a rollout, the time interval or ledger growth still needs a snapshot.
+
+    If none does, a snapshot proposal must not stay open, because members would be asked to vote for nothing.
+    """
     if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation) or _helps_rollout(context):
         return True
     own = context.status.operator_member

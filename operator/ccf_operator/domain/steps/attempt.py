@@ -232,7 +232,10 @@ def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
 
 
 def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
-    """Record since when one primary has shown the state from which CCF cannot open the service."""
+    """Record when the service was first seen waiting for recovery shares that it can no longer accept.
+
+    The time is reset when the view changes, and cleared when the service leaves that state.
+    """
     attempt, commit = draft.attempt, commit_at_dead_end(observed)
     if commit is None:
         attempt.stuck_since, attempt.stuck_at = None, None

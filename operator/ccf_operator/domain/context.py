@@ -59,9 +59,10 @@ class ReadOnlyContext:
     def node_spec(self) -> CCFNetworkSpec:
         """The spec for new nodes, except for those that a rollout creates to try a new revision.
 
-        Until the spec's image and command are known to work, this uses an image and a command that the network has
-        already run. Recoveries and replacements of failed nodes must not depend on an untested image. It also uses the
-        other previous settings after a failed rollout, or if the new settings do not fit that image.
+        Recoveries and replacements of failed nodes must not depend on an untested image. So until the spec's image and
+        command are known to work, they are replaced here with an image and a command that the network has already run
+        (the fallback). The other node settings are also replaced with their previous values if a rollout has failed, or
+        if the new settings do not fit the fallback image.
         """
         fallback = self.status.active_fallback
         if fallback is None:
@@ -150,8 +151,10 @@ class ReadOnlyContext:
         """Return the CCF version to assume for a spec's image, or None if it is unknown.
 
         A version that a node reported overrides `spec.ccfVersion`, so an outdated value there cannot block a recovery.
-        If the image tag has moved and the spec sets no version, the newly probed version applies. A recovery is the
-        exception, because the Kubernetes nodes that hold the volumes may still have the previous image.
+
+        An image tag can move to another CCF version. If the spec sets no version, the version that the operator has
+        newly detected for the tag then applies. During a recovery, the version from before the move applies instead,
+        because the Kubernetes nodes that hold the volumes may still have the previous image cached.
         """
         node = self.newest_with_version().get(spec.image)
         known = next((one for one in self.status.images if one.image == spec.image), None)

@@ -28,7 +28,7 @@ class Order(IntEnum):
     NORMAL = auto()
     """One at a time, which leaves the API server free for the scheduler and the kubelets."""
     LAST = auto()
-    """One at a time, after everything else. These wait for a CCF node, or let the CCFNetwork disappear."""
+    """One at a time, after everything else. These effects wait for a CCF node, or let the CCFNetwork disappear."""
 
 
 class Subject(NamedTuple):
@@ -61,7 +61,10 @@ class _Effect:
 
     @property
     def retry_key(self) -> Hashable | None:
-        """What identifies this effect across retries. None means that the rule that requests it paces the retries."""
+        """The key under which the operator recognizes a retry of this effect after a failure.
+
+        None means that failures are not tracked by key. The rule that requests the effect then decides when to retry.
+        """
         return self
 
     @property
@@ -148,14 +151,14 @@ class RecreateClaim(_VolumeEffect):
 
 @dataclass(frozen=True)
 class AnnotateClaim(_VolumeEffect):
-    """Annotate the PVC with this UID with what a recovery needs if everything else is lost."""
+    """Set the ledger annotation on the PVC with this UID. The annotation allows a recovery if the status is lost."""
 
     uid: str
     annotation: str
 
     @property
     def retry_key(self) -> Hashable:
-        """The PVC, whatever the annotation is."""
+        """A key that identifies only the PVC, so a request with another annotation counts as a retry."""
         return AnnotateClaim, self.volume, self.uid
 
 
@@ -212,7 +215,10 @@ class FillVolume(_VolumeEffect):
 
 @dataclass(frozen=True)
 class ShowVolume(_VolumeEffect):
-    """Label a restored PVC so that its network finds it, unless another network still runs the service on it."""
+    """Label and annotate a PVC that was restored from a backup, so that its network finds it as an orphaned volume.
+
+    The operator refuses to do this while another network still runs the service whose ledger is in the backup.
+    """
 
     annotation: str
 
@@ -237,15 +243,19 @@ class BackfillVolume(_NodeEffect):
 
 @dataclass(frozen=True)
 class CompareLedger(_NodeEffect):
-    """Create the pod that compares the ledger files that a candidate's init container had no time to compare."""
+    """Create the pod that compares a candidate's ledger files with their earlier verified state.
+
+    The pod handles the files that the candidate's `stage` init container had no time for.
+    """
 
 
 @dataclass(frozen=True)
 class ScrubVolume(_NodeEffect):
     """Create the pod that verifies the ledger on the volume of a running node.
 
-    With `whole`, it starts at the first entry instead of the last verified one. If the ledger is intact and reaches
-    `at_least`, it deletes the files of the generations `remove` and the old snapshots of the generations `prune`.
+    With `whole`, the pod starts at the first entry instead of the last verified one. If the ledger is intact and
+    reaches the TxID `at_least`, the pod also frees disk space. It deletes the files of the generations in `remove`, and
+    the old snapshots of the generations in `prune`.
     """
 
     whole: bool = False
@@ -312,7 +322,7 @@ class LabelPod(_PodEffect):
 
     @property
     def retry_key(self) -> Hashable:
-        """The pod, whatever the labels are."""
+        """A key that identifies only the pod, so a request with other labels counts as a retry."""
         return LabelPod, self.pod, self.uid
 
     @property
@@ -356,7 +366,7 @@ class ApplyTrustedBudget(_Effect):
 
     @property
     def retry_key(self) -> Hashable:
-        """The PodDisruptionBudget, whatever the number is."""
+        """A constant key, so a request with another `min_available` counts as a retry."""
         return ApplyTrustedBudget
 
 
@@ -372,7 +382,11 @@ class RemoveRecoveryBudget(_Effect):
 
 @dataclass(frozen=True)
 class ApplyIdentity(_Effect):
-    """Apply the ConfigMap with the current and previous service certificates, if it still contains `instead_of`."""
+    """Apply the ConfigMap with the current and previous service certificates.
+
+    `instead_of` is the identity that this reconcile observed in the ConfigMap. The operator does not overwrite an
+    identity that was published since then.
+    """
 
     instead_of: IdentityView | None = None
 
@@ -443,7 +457,7 @@ class AnswerDecision(_Effect):
 
     @property
     def retry_key(self) -> Hashable:
-        """The CCFRecoveryDecision, whatever the outcome is."""
+        """A key that identifies only the CCFRecoveryDecision, so a request with another outcome counts as a retry."""
         return AnswerDecision, self.uid
 
     @property

@@ -41,8 +41,9 @@ def refused_return(status: NetworkStatus, image: str) -> Refused | None:
 def least_snapshot_of_joiners(spec: CCFNetworkSpec, status: NetworkStatus) -> int:
     """Return the lowest snapshot seqno that joiners with the spec's image may start from.
 
-    Zero means that they may copy the entire ledger. Joiners of a recovering network always copy it, because that
-    network creates no snapshots.
+    The limit depends on which CCF versions wrote the ledger. Zero means that there is no limit, so joiners may also
+    copy the entire ledger. The result is always zero during a recovery, because a recovering network creates no
+    snapshots.
     """
     image, written = version_of_image(spec, status.images), status.service.versions
     if image is None or written is None or status.attempt is not None:

@@ -35,9 +35,10 @@ def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def may_release(pod: PodView, machines: Mapping[str, MachineView] | None, now: datetime) -> bool:
-    """Return whether the operator can stop waiting for a deleted pod.
+    """Return whether the operator can remove its finalizer from a deleted pod instead of waiting for it to terminate.
 
-    `machines` is None if the Kubernetes nodes could not be read.
+    The operator waits only while a ready Kubernetes node can still report the termination. `machines` is None if the
+    Kubernetes nodes could not be read, and the operator then does not wait.
     """
     if pod.machine is None or machines is None or prove_pod_termination(None, pod, machines, now) is not None:
         return True

@@ -356,9 +356,9 @@ class NamesView:
 class RefusedEffect:
     """A requested effect whose last try was refused.
 
-    `about` is the object as `Kind name`, and `since` is the time of the first refusal. A `passing` refusal is probably
-    transient, and is reported only if it persists. `has_different_inputs` means that the network already has an
-    object with this name, created from different inputs.
+    `about` is the object as `Kind name`, and `since` is the time of the first refusal. `passing` means that the refusal
+    is probably transient, so it is reported only if it persists. `has_different_inputs` means that the network already
+    has an object with this name, created from different inputs.
     """
 
     effect: Effect

@@ -54,7 +54,10 @@ def requeue_after(context: ReadOnlyContext) -> float:
 
 
 def _awaits_sender(observation: Observation, record: NodeRecord) -> bool:
-    """Return whether a backfill pod is running but has received nothing. Only polling shows when it is listening."""
+    """Return whether the pod that receives a node's backfill is running but has received no ledger data yet.
+
+    The operator must then reconcile frequently, because no watch event shows when that pod starts to listen.
+    """
     pod, read = receiving_pod(observation, record), record.backfill.read if record.backfill is not None else None
     return pod is not None and pod.scanner.running and (read is None or read.done == 0)
 
@@ -66,7 +69,11 @@ def _is_rolling_out(status: NetworkStatus) -> bool:
 
 
 def _is_blocked_on_input(context: ReadOnlyContext) -> bool:
-    """Return whether the network cannot start without a user action, which the operator notices when it happens."""
+    """Return whether the network cannot start until a user acts.
+
+    The user must fix the files that the spec refers to, resolve a name conflict, or decide about orphaned volumes. The
+    operator notices those actions when they happen, so it does not need to reconcile frequently.
+    """
     status, observation = context.status, context.observation
     if status.service.public_key is not None or status.attempt is not None or any(status.live_nodes()):
         return False

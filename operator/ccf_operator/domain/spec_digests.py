@@ -88,7 +88,10 @@ def revision_settings(spec: CCFNetworkSpec) -> str:
 
 
 def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
-    """Return the spec with earlier `revision_settings` applied. Return it unchanged if they are missing or invalid."""
+    """Return the spec with the node settings of an earlier revision.
+
+    `settings` is a stored result of `revision_settings`. If it is None or invalid, return the spec unchanged.
+    """
     if settings is None:
         return spec
     fields = spec.model_dump(mode="json", exclude_defaults=True)
@@ -136,18 +139,23 @@ def with_image(spec: CCFNetworkSpec, image: str, command: list[str]) -> CCFNetwo
 
 
 def node_digest(record: NodeRecord) -> str:
-    """Return the digest of a node's plan. It differs even between two nodes with the same name."""
+    """Return the digest of the record fields that were fixed when the node was planned.
+
+    These fields include the time of planning, so even two nodes with the same name have different digests.
+    """
     return digest(record.model_dump(mode="json", include=_PLANNED, exclude_none=True))
 
 
 def spec_of_node(
     spec: CCFNetworkSpec, inputs: SpecReferences, record: NodeRecord, current: CurrentRevision | None = None
 ) -> CCFNetworkSpec | None:
-    """Reconstruct the spec that a node was planned from.
+    """Reconstruct the spec that a node was planned from, or return None if that is not possible.
 
-    This is the current spec with the image and command from the node's record. If the node has the `current` revision,
-    that revision's settings apply too. Return None if any other input has changed, because the record holds only
-    digests of those. A record without an image, from a previous operator release, uses the spec unchanged.
+    The result is the current spec with the image and command from the node's record. If the node belongs to the
+    revision `current`, the settings of that revision apply too. If any other input has changed, the result is None,
+    because the record holds only digests of the other inputs.
+
+    A previous operator release recorded no image. For such a record, return the spec unchanged.
     """
     if record.image is None:
         return spec

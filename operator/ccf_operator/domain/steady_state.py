@@ -80,7 +80,11 @@ def only_maintains(effects: tuple[Effect, ...]) -> bool:
 
 
 class LastReconcile:
-    """The reconcile that found a network steady. It left the observed status unchanged and planned `effects`."""
+    """A stored copy of the reconcile that found a network idle.
+
+    That reconcile left the status unchanged and planned `effects`. `stays_steady` repeats its decision for a later
+    time, so the operator can check for due work without reading the cluster again.
+    """
 
     def __init__(self, observation: Observation, effects: tuple[Effect, ...]) -> None:
         # Compressed bytes need much less memory, and the garbage collector does not scan them.

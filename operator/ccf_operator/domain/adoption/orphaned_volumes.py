@@ -41,9 +41,10 @@ from ccf_operator.model.plurals import counted
 
 
 def orphaned_claims(context: ReadOnlyContext) -> list[ClaimView]:
-    """Return the PVCs with this network's name that are not in the status and are not ignored.
+    """Return the PVCs of networks with this name that are not in the status and are not ignored.
 
-    If the status is out of date, return all of this network's own PVCs instead, because their records may be wrong.
+    If the status is out of date, its volume records may be wrong. In that case, return the PVCs that the status lists
+    or that belong to this CCFNetwork instead, again without the ignored ones.
     """
     known = {volume.name for volume in context.status.volumes}
     outdated = context.status.outdated is not None
@@ -80,9 +81,9 @@ def leftover_objects(context: ReadOnlyContext) -> list[str]:
 
 
 def service_without_volumes(context: ReadOnlyContext) -> str | None:
-    """Return the key of a service that only the identity ConfigMap still records, and neither the status nor a PVC.
+    """Return the key of a service that the identity ConfigMap records, but that neither the status nor a PVC has.
 
-    Return None after an administrator decides to ignore that service.
+    Return None if there is no such service, or if an administrator has decided to ignore it.
     """
     service, identity = context.status.service, context.observation.identity
     if identity is None or service.opened_at is not None or orphaned_claims(context):
@@ -229,7 +230,10 @@ def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ig
 
 
 def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:
-    """Remove the finalizer from an adopted network's pods that provably terminated. Their owner no longer can."""
+    """Yield the effects that remove the finalizer from the terminated pods of the network whose volumes were adopted.
+
+    The CCFNetwork that owned those pods no longer exists, so nothing else would remove the finalizer.
+    """
     adopted = context.status.adopted
     for pod in context.observation.pods.values() if adopted is not None else ():
         theirs = adopted is not None and pod.owner_uid in adopted.network_uids and pod.owner_uid != context.uid
@@ -265,8 +269,8 @@ def _node_volumes(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
 def _possible_services(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
     """Return the key of each service that the administrator could want to recover, with one of its volumes.
 
-    A service is excluded only if it was already recovered: another service of the same network has a higher recovery
-    count.
+    A service is left out only if a recovery has already replaced it. In that case, another service of the same network
+    has a higher recovery count.
     """
     networks = defaultdict[str, set[str | None]](set)
     counts, volumes = dict[str, int](), dict[str, str]()
@@ -378,7 +382,10 @@ def _describe_annotation(annotation: VolumeAnnotation) -> Iterator[str]:
 
 
 def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -> VolumeRecord:
-    """Return the record for an adopted volume. All generations below `given` are known to be already assigned."""
+    """Return the status record for an adopted volume.
+
+    `given` is the volume's next generation according to the previous status. The record never reuses a lower one.
+    """
     if annotation is None:
         unknown = "The content of the volume is unknown."
         return VolumeRecord(name=claim.name, uid=claim.uid, next_generation=given, set_aside=unknown)

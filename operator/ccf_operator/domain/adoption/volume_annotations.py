@@ -1,8 +1,10 @@
 """Keeps a description of each ledger in a PVC annotation, so that the volumes alone are enough for a recovery.
 
-The operator writes the annotation while the service is healthy, and again when the CCFNetwork is deleted. It does not
-record the generations of a recovery attempt until the attempt succeeds. During an attempt, it only marks the annotation
-as not final, because the members may open the recovered service.
+The operator writes the annotation while the service is healthy, and again when the CCFNetwork is deleted. A final
+annotation is known to describe the last state of the volume, so a later network can adopt the volume without a scan.
+
+The generations of a recovery attempt are recorded only after the attempt succeeds. During an attempt, the operator only
+marks the annotation as not final, because the members may open the recovered service.
 """
 
 from __future__ import annotations
@@ -20,7 +22,10 @@ from ccf_operator.domain.observation import annotation_on
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
-    """Yield the annotation updates. The high-water mark grows constantly, so it does not cause an update alone."""
+    """Yield the effects that bring the ledger annotation of each PVC up to date.
+
+    A change to the high-water mark alone causes no update, because the mark grows constantly.
+    """
     for volume in context.status.volumes:
         known = _current_annotation(context, volume)
         if context.status.attempt is None:
@@ -105,7 +110,8 @@ def _write(context: ReadOnlyContext, volume: VolumeRecord, annotation: VolumeAnn
 def is_older(status: NetworkStatus, annotation: VolumeAnnotation, known: VolumeAnnotation) -> bool:
     """Return whether `annotation` is older than `known`, the PVC's current annotation, and must not replace it.
 
-    After an adoption, the result is always False, because an administrator saw the current annotations and decided.
+    While the network recovers adopted volumes, the result is always False. An administrator has already reviewed the
+    current annotations and chosen the service to recover.
     """
     if status.adopted is not None or known.network_uid != annotation.network_uid:
         return False

@@ -1,7 +1,7 @@
 """Scans each orphaned volume that has no final annotation with a helper pod, and annotates its PVC with the result.
 
-An annotation is not final if the status was lost while nodes were running. A later service may have been opened since
-it was written.
+A final annotation is known to describe the last state of the volume. An annotation is not final if the status was lost
+while nodes were running, because the members may have opened a later service since it was written.
 """
 
 from __future__ import annotations
@@ -49,9 +49,10 @@ def pods_possibly_running(observation: Observation) -> list[str]:
 def scan_changes(
     observation: Observation, claims: list[ClaimView], others: Mapping[str, ScanVolume | None] | None = None
 ) -> Iterator[Effect]:
-    """Scan each of these PVCs that has no final annotation, and annotate it with the result.
+    """Yield the effects that scan each of these PVCs that has no final annotation, and annotate it with the result.
 
-    `others` are the scanners that another feature wants, by name. They are not retried.
+    Scanner pods that are no longer needed are deleted. `others` maps the names of scanner pods that another feature
+    needs to the effects that create them. Those pods are kept, and they are not retried if they fail.
     """
     wanted = [WantedPod(name, create, keep=True) for name, create in (others or {}).items()]
     for claim in claims:
@@ -97,10 +98,11 @@ def describe_scan(read: StageProgress | None) -> str:
 
 
 def _final_annotation(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnotation | None:
-    """Merge the PVC's annotation with the scan result into a final annotation.
+    """Return a final annotation from the PVC's annotation `known` and the scan result, or None if there is none yet.
 
-    The scan wins if it found a later service. For the same service, the annotation has more detail and is kept. Its
-    recovery count is replaced with the ledger's, because someone may have edited the annotation.
+    If the scan found a later service, the scan result is used. Otherwise, `known` is kept because it has more detail.
+    For the same service, the recovery count comes from the scanned ledger, because someone may have edited the
+    annotation.
     """
     report = _report(scanner)
     if report is None:

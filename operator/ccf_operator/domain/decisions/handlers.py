@@ -40,7 +40,7 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Approve the choice and the possible data loss that the status currently shows."""
+    """Return the ruling that approves the choice and the possible data loss in the status, and a message."""
     attempt = _attempt(context, decision)
     if attempt.winner is not None and may_choose(attempt, decision.spec.token):
         ruling = GiveUpOldService(_approval(context.attempt, decision, attempt.winner, context.now))
@@ -81,7 +81,10 @@ def _approval(attempt: Attempt, decision: DecisionView, best: Candidate | Winner
 
 
 def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, str]:
-    """Exclude a volume from the attempt and stop its candidate."""
+    """Return the ruling that excludes a volume from the attempt, and a message.
+
+    The ruling is None if the volume is already excluded.
+    """
     attempt = _attempt(context, decision)
     _require_no_winner(attempt)
     candidate = _candidate(attempt, decision)
@@ -92,7 +95,10 @@ def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | 
 
 
 def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Allow only this volume to win. Its ledger must still recover, and any possible data loss requires approval."""
+    """Return the ruling that allows only the decision's volume to win, and a message.
+
+    The ledger on that volume must still be recovered, and any possible data loss still requires approval.
+    """
     attempt = _attempt(context, decision)
     _require_no_winner(attempt)
     candidate = _candidate(attempt, decision)
@@ -105,7 +111,11 @@ def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
 
 
 def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Abort the attempt, stop its nodes, and pause recovery until an administrator resumes it."""
+    """Return the ruling that aborts the attempt and pauses recovery until it is resumed, and a message.
+
+    There are two special cases. If a manually started recovery has no attempt yet, the ruling cancels that recovery. If
+    the administrator must choose between two services that are both lost, the ruling discards the recovered one.
+    """
     if context.status.start is not None:
         return _cancel_start(context.status.start, decision)
     attempt = _attempt(context, decision)
@@ -154,7 +164,7 @@ def _cancel_start(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
 
 
 def resume(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Allow recovery attempts to begin again after an abort."""
+    """Return the ruling that allows recovery attempts to begin again after an abort, and a message."""
     paused = context.status.paused
     if paused is None:
         raise RefusedDecision("Recovery is not paused.")

@@ -61,7 +61,10 @@ def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ru
 
 
 def refuse_from_outdated_status(status: NetworkStatus, decision: DecisionView) -> None:
-    """Raise RefusedDecision for a decision that is based on an outdated status."""
+    """Raise RefusedDecision if the status is outdated, because the decision may be based on wrong information.
+
+    Adopt and Ignore decisions are allowed, because an administrator uses them to resolve an outdated status.
+    """
     outdated = status.outdated
     if outdated is not None and decision.spec.action not in (Action.ADOPT, Action.IGNORE):
         raise RefusedDecision(
@@ -72,10 +75,11 @@ def refuse_from_outdated_status(status: NetworkStatus, decision: DecisionView) -
 
 
 def needed_decisions(context: ReadOnlyContext) -> list[DecisionRecord]:
-    """Return the newest recorded decisions, and the older ones that are still needed.
+    """Return the decision records to keep in the status: the newest `KEPT`, and older ones that are still needed.
 
-    Without its record, an unanswered decision would be judged again. The record of a manual start permits stopping the
-    nodes until its attempt begins.
+    A record is needed until its CCFRecoveryDecision shows the outcome, because the decision would otherwise be judged
+    again. The record of a Start decision is needed until its attempt begins, because the operator stops the nodes only
+    while that record exists.
     """
     existing = {decision.uid: decision for decision in context.observation.decisions}
     started = context.status.start.decision if context.status.start is not None else None

@@ -23,7 +23,10 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
-    """Accept a request to recover the service now. Any running nodes are stopped from the next reconcile on."""
+    """Return the ruling that starts a recovery now, and a message. Raise RefusedDecision if it cannot start.
+
+    The operator stops any running nodes in later reconciles.
+    """
     status = context.status
     if status.attempt is not None:
         raise RefusedDecision(f"Recovery attempt {status.attempt.number} is already in progress.")
@@ -102,7 +105,12 @@ def _describe_missing_volumes(context: ReadOnlyContext, nodes: list[str]) -> str
 
 
 def _can_rule_out_loss(context: ReadOnlyContext) -> bool:
-    """Return whether enough nodes can stop with all writes provably on their volumes to rule out data loss."""
+    """Return whether the recovery is expected to prove that no committed data is lost, so that it needs no approval.
+
+    The proof needs enough nodes to overlap every quorum, and all writes of those nodes must provably be on their
+    volumes. A running node counts if the boot ID of its Kubernetes node is known, because that ID can later show that
+    no reboot discarded writes. With `spec.recovery.trustMachineDisks`, the result is always True.
+    """
     if context.spec.recovery.trust_machine_disks or context.status.configuration is None:
         return True
     nodes = context.status.configuration.nodes
@@ -125,7 +133,11 @@ def _token(status: NetworkStatus, network_uid: str) -> str | None:
 
 
 def may_stop_service(context: ReadOnlyContext) -> bool:
-    """Return whether the manual start was stored before this reconcile, and no node receives new clients."""
+    """Return whether the operator may now stop the nodes for a manually started recovery.
+
+    An earlier reconcile must have stored the request in the status, and the client Service must no longer select any
+    node.
+    """
     pods = (context.pod(record) for record in context.status.service_nodes() if record.ended is None)
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
     return context.observation.status.start is not None and not have_clients

@@ -25,7 +25,7 @@ KEPT_PER_NODE = 3
 """How many answers are kept for a node. A broken node fails on every endpoint, and the first few show the cause."""
 
 RETRY_SLACK = timedelta(seconds=20)
-"""If a signed message is this late for its retry, the operator no longer needs to send it."""
+"""If the retry of a signed message is overdue by this much, the message is assumed to be no longer needed."""
 
 
 def updated_unexpected_answers(context: ReadOnlyContext) -> list[UnexpectedAnswer]:
@@ -62,7 +62,10 @@ def _answers_of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnsw
 
 
 def _unchanged(known: UnexpectedAnswer | None, answer: UnusableAnswer) -> UnexpectedAnswer | None:
-    """Keep the first message while the codes stay the same. A message with a counter would rewrite the status."""
+    """Return the recorded answer `known` if the new answer has the same status and error code, or else None.
+
+    Keeping the first message avoids a status write in every reconcile if the message contains a changing value.
+    """
     return known if known is not None and (known.status_code, known.code) == (answer.status, answer.code) else None
 
 
@@ -83,7 +86,10 @@ def _requested(context: ReadOnlyContext, node: str, answers: NodeAnswers) -> Ite
 
 
 def _is_unconfirmed(context: ReadOnlyContext, known: UnexpectedAnswer, answers: NodeAnswers) -> bool:
-    """Return whether this reconcile has no result for the endpoint, for example after a restart or a slow poll."""
+    """Return whether to keep a recorded answer because this reconcile has no new result for its endpoint.
+
+    This happens, for example, after a restart of the operator or during a slow poll.
+    """
     if (request := request_of(known.endpoint)) is not None:
         is_tried = request in context.observation.request_failures
         return not is_tried and _is_still_needed(context, known.endpoint, answers)

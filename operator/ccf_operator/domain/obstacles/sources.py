@@ -53,7 +53,7 @@ def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
 
 
 def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
-    """Publish one event for each new refusal of the API server, and for each node that answers unexpectedly."""
+    """Yield one event for each new refusal of the API server, and for each node that starts to answer unexpectedly."""
     published = {(one.source, one.object, one.reason) for one in context.observation.status.obstacles}
     for one in (*_refusals(context), *_unexpected_answers(context)):
         if (one.source, one.object, one.reason) not in published:
@@ -106,7 +106,11 @@ def _scheduling(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _unschedulable(context: ReadOnlyContext, pod: PodView, message: str) -> Obstacle:
-    """Name the volume's Kubernetes node if it is cordoned, because the scheduler only counts nodes."""
+    """Return the obstacle for a pod that cannot be scheduled.
+
+    If the pod's volume was last used on a cordoned Kubernetes node, the obstacle names that node. The scheduler's own
+    `message` gives only the number of unsuitable nodes.
+    """
     volume = context.status.volume(pod.volume or "")
     machine = (context.observation.machines or {}).get((volume.machine if volume is not None else None) or "")
     if volume is None or machine is None or not machine.cordoned:
@@ -260,7 +264,7 @@ def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield the volumes that lack the disk space for a missing node."""
+    """Yield obstacles for the volumes that are too full for a new node, while the network has too few nodes."""
     if len(context.status.joined_nodes()) >= context.spec.nodes:
         return
     failures = context.status.join_failures
@@ -288,7 +292,7 @@ def _too_full(volume: str, message: str, missing_bytes: int | None, now: datetim
 
 
 def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield the full volumes of candidates and aborted nodes, and the nearly full ones of serving nodes."""
+    """Yield obstacles for the full volumes of candidates and aborted nodes, and nearly full ones of serving nodes."""
     status, attempt = context.status, context.status.attempt
     candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
     unmeasured = {one.node for one in candidates if one.missing_bytes is None}
@@ -321,9 +325,10 @@ def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
 
 
 def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:
-    """Return whether a node's log suggests a full disk. This only adds a hint while the volume is not measured.
+    """Return whether the last log message of a terminated node suggests a full disk.
 
-    During a recovery, the `stage` container measures the volume, so no hint is needed.
+    The operator uses this hint only until it has measured the volume. During a recovery, the result is always False,
+    because the `stage` init container measures the volume.
     """
     ended = record.ended
     return attempt is None and ended is not None and suggests_full_disk(ended.message or "")

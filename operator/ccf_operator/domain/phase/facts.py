@@ -67,7 +67,7 @@ class Facts:
 
     @property
     def is_operator_isolated(self) -> bool:
-        """Whether the operator reaches no network at all, and a node of this one is running."""
+        """Whether the operator reaches no node of any network, although a node of this network is running."""
         context = self.context
         return is_isolated(context.observation.operator, context.now) and any(
             is_running_unheard(context, record) for record in context.status.live_nodes()

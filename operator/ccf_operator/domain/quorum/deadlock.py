@@ -58,9 +58,10 @@ def find_blocking_configuration(
 
 
 def newest_committed(recorded: ConsensusConfig, survivors: Sequence[Survivor]) -> list[ConsensusConfig]:
-    """Return the committed configurations that no survivor knows to be replaced (steps 3 and 4).
+    """Return the committed configurations that no survivor knows to be replaced (steps 3 and 4 above).
 
-    A survivor that reports an older one is behind. Raft never elects a node that lacks a committed entry.
+    An older configuration that a survivor reports is ignored. That survivor lacks a committed entry, so Raft never
+    elects it.
     """
     reported = [survivor.configs[0] for survivor in survivors if survivor.configs]
     newest = max((config.seqno for config in reported), default=0)
@@ -68,10 +69,13 @@ def newest_committed(recorded: ConsensusConfig, survivors: Sequence[Survivor]) -
 
 
 def signed_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
-    """Yield the active configurations that no survivor can roll back (steps 3 and 4).
+    """Yield the active configurations that no survivor can roll back (steps 3 and 4 above).
 
-    A node discards unsigned entries when it steps down, and signed ones only for a primary that lacks them. A member
-    without a ledger could still receive the part before the configuration, so it counts as a node that lacks it.
+    Every survivor must hold such a configuration with a signature after it. A node discards unsigned entries when it
+    steps down, but it discards signed entries only for a primary that lacks them.
+
+    A survivor that belongs to a configuration but has no ledger yet counts as lacking every configuration, because it
+    could still receive only an earlier part of the ledger.
     """
     members = {node for survivor in survivors for config in survivor.configs for node in config.nodes}
     voters = [survivor for survivor in survivors if survivor.configs or survivor.node_id in members]
@@ -81,9 +85,10 @@ def signed_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
 
 
 def has_unknown_members(config: ConsensusConfig, survivors: Sequence[Survivor], ended: Set[str]) -> bool:
-    """Return whether the survivors name a node that has neither answered nor terminated (step 4).
+    """Return whether a relevant node has neither answered nor terminated, so that it may know of a later commit.
 
-    The members of this and of later configurations count, and so does any node that a survivor follows as primary.
+    The relevant nodes are those in `config` or in a later configuration, and any node that a survivor follows as
+    primary. See step 4 at the top of the file.
     """
     later = (other.nodes for survivor in survivors for other in survivor.configs if other.seqno > config.seqno)
     primaries = {s.consensus.primary_id for s in survivors if s.consensus is not None and s.consensus.primary_id}
@@ -91,7 +96,10 @@ def has_unknown_members(config: ConsensusConfig, survivors: Sequence[Survivor], 
 
 
 def may_commit_past(survivor: Survivor, config: ConsensusConfig, ended: Set[str]) -> bool:
-    """Return whether a primary may hold enough acknowledgements to commit the next configuration (step 5)."""
+    """Return whether `survivor` may be a primary that can still commit the configuration after `config`.
+
+    Acknowledgements that nodes sent before they terminated still count. See step 5 at the top of the file.
+    """
     consensus = survivor.consensus
     following = next((other for other in survivor.configs if other.seqno > config.seqno), None)
     if consensus is None or consensus.leadership in _NOT_PRIMARY or following is None:

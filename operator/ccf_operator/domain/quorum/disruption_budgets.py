@@ -46,11 +46,12 @@ def _leaving(context: ReadOnlyContext) -> int:
 def min_available(status: NetworkStatus, spec: CCFNetworkSpec, evictable: int) -> int | None:
     """Return how many trusted nodes must stay available, or None if no configuration is known.
 
-    Normally, this is all nodes except `evictable`, and at least a majority. The majority is capped at `spec.nodes - 1`,
-    because otherwise no Kubernetes node that hosts a CCF node could be drained.
+    Normally, the result is the number of nodes minus `evictable`, and at least a majority. The majority is capped at
+    `spec.nodes - 1`, because otherwise no Kubernetes node that hosts a CCF node could be drained.
 
-    During a recovery, and before the service is open, nothing replaces an evicted node. A majority must stay then, but
-    never all nodes. The winner of a recovery counts toward that majority and has its own PodDisruptionBudget.
+    During a recovery, and before the service is open, nothing replaces an evicted node. The result is then a majority,
+    but at most all nodes except one. The winner of a recovery is subtracted from that number, because a separate
+    PodDisruptionBudget protects it.
     """
     configuration, attempt = current_configuration(status), status.attempt
     if configuration is None:

@@ -62,7 +62,10 @@ class Deadlock(Enum):
 
 @dataclass(frozen=True)
 class QuorumLoss:
-    """Whether terminations alone prove the loss of quorum, and the reason where they do not."""
+    """Whether the terminated nodes alone prove the loss of quorum, with an explanation in `why`.
+
+    If they do not, `deadlock` states whether the surviving nodes are permanently blocked anyway.
+    """
 
     proven: bool
     why: str
@@ -70,20 +73,23 @@ class QuorumLoss:
 
     @property
     def permits_fencing(self) -> bool:
-        """Whether the operator may start an attempt and stop the survivors.
+        """Whether the operator may start an attempt and stop the surviving nodes.
 
-        Every later step needs `proven`. A deadlock rests on a bound for message delays, and a winner must not.
+        A confirmed deadlock is enough for that, but every later step needs `proven`. The proof of a deadlock assumes a
+        limit on message delays, and the choice of a winner must not depend on that assumption.
         """
         return self.proven or self.deadlock is Deadlock.CONFIRMED
 
 
 def judge_loss(possible: Iterable[NodeIds], ended: Set[str], testimonies: Iterable[Testimony]) -> QuorumLoss:
-    """Decide whether the quorum is provably lost.
+    """Return whether the quorum is provably lost.
 
-    The loss is proven if no possibly active configuration can form a majority, and no survivor contradicts that. A
-    survivor contradicts it by reporting a configuration that can still form a majority, or another node as primary that
-    is not known to have terminated. A survivor that still reports itself as primary is only late: CheckQuorum lets it
-    keep that role for one election timeout (CCF facts §9).
+    The loss is proven if no configuration in `possible` can form a majority, and no surviving node contradicts that. A
+    survivor contradicts it if it reports a configuration that can still form a majority. It also does so if it follows
+    another node as primary that is not known to have terminated.
+
+    A survivor that reports itself as primary is no contradiction, because CCF lets a primary without a quorum keep its
+    role for one election timeout (CheckQuorum, CCF facts §9).
     """
     configurations = list(possible)
     if not configurations or not all(configurations):

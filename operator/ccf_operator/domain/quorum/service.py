@@ -255,11 +255,14 @@ def id_or_name(record: NodeRecord) -> str:
 def possibly_trusted(
     context: ReadOnlyContext, observed: ServiceView, known: Set[str], joiners: Iterable[NodeRecord]
 ) -> NodeIds:
-    """Return the running joiners that may belong to a configuration that no node has reported yet.
+    """Return the running joiners that the members may have trusted without the operator seeing it.
 
-    `known` holds the nodes of the reported configurations. An unreported configuration is active only if a majority has
-    it in its ledger. If a majority can still form, at least one running node then knows of it. So no joiner is trusted
-    if all running nodes answer in this reconcile and none of them lists a joiner.
+    `known` holds the nodes of the configurations that the operator has seen. The result is either all running joiners
+    outside `known`, or none of them. It is empty if every node in `known` has answered or terminated, every joiner
+    reports that it is pending, and no node lists a joiner in a configuration.
+
+    That check is enough because an unseen configuration is active only if a majority has it in its ledger. If a
+    majority can still form, at least one running node would therefore report that configuration.
     """
     living = [r for r in joiners if may_be_running(r) and r.node_id not in known and may_have_run(r, context.pod(r))]
     ids = frozenset(id_or_name(r) for r in living)

@@ -1,4 +1,7 @@
-"""Collects the answers that `deadlock` needs, and checks that they are complete and recent enough."""
+"""Collects the answers of the nodes that are still running (the survivors) for the check in `deadlock.py`.
+
+The answers count only if they are complete and recent enough.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ FENCING_TIME = timedelta(seconds=60)
 
 
 def judge_deadlock(context: ReadOnlyContext) -> Deadlock:
-    """Return what the answers of all running nodes show about the service's ability to commit again."""
+    """Return whether the answers of all running nodes show that the service can never commit again.
+
+    The result is `EXPECTED` instead of `CONFIRMED` while nodes are being fenced, or shortly after a termination.
+    """
     known = context.status.configuration
     if known is None or known.service != context.status.service.public_key:
         return Deadlock.NOT_SHOWN

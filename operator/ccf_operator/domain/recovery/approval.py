@@ -30,13 +30,21 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
-    """Return whether selecting the best candidate requires approval (cases 1 to 3)."""
+    """Return whether an administrator must approve the selection of the best candidate.
+
+    Approval is required if data may be missing, if the recovery mode is `Manual`, or if a later operator release wrote
+    one of the volumes.
+    """
     manual = context.spec.recovery.mode is RecoveryMode.MANUAL
     return assessment.loss_possible or manual or bool(_newer_volumes(context))
 
 
 def is_required_to_discard(assessment: LossAssessment) -> bool:
-    """Return whether discarding a prior network that shows no opening requires approval (case 4)."""
+    """Return whether an administrator must approve discarding the network of an earlier attempt.
+
+    No ledger shows that the members opened that network. Approval is required if data may be missing from the ledgers,
+    because the missing part could contain the opening.
+    """
     return assessment.loss_possible
 
 
@@ -55,7 +63,10 @@ def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> 
 
 
 def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> AttemptState:
-    """Return the state that shows what would be recovered, and exactly what may be missing."""
+    """Return the attempt state that asks an administrator to approve the best candidate.
+
+    Its message shows what would be recovered, and exactly what may be missing.
+    """
     attempt = context.attempt
     two_services = attempt.base_attempt is not None and committed_beside(context.status)
     parts = [
@@ -73,22 +84,29 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
 
 
 def request_to_discard(uid: str, attempt: Attempt, assessment: LossAssessment) -> AttemptState:
-    """Return the state that shows what may be lost with the prior network."""
+    """Return the attempt state that asks an administrator to approve discarding the network of an earlier attempt.
+
+    Its message shows what may be lost with that network.
+    """
     message, token = join_sentences(*attempt.possible_loss), choice_token(uid, attempt, assessment)
     return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
 
 
 def _newer_volumes(context: ReadOnlyContext) -> list[str]:
-    """Describe each volume of a later release that no administrator has excluded.
+    """Return a message for each volume that a later operator release wrote and that no administrator has excluded.
 
-    The operator cannot tell whether such a volume holds a later service, whatever the other ledgers prove.
+    This release cannot read such a volume. It may therefore hold a later service, whatever the other ledgers show.
     """
     excluded = {one.volume for one in context.attempt.candidates if one.result is CandidateResult.EXCLUDED}
     return [f"Volume {name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
 
 
 def _advice_on_trusted_disks(attempt: Attempt) -> list[str]:
-    """Return advice for a loss that is possible only if disks drop writes when their Kubernetes nodes fail."""
+    """Return the advice to set `spec.recovery.trustMachineDisks` if that setting would rule out data loss.
+
+    This is the case if data can be missing only because a disk may have dropped writes when its Kubernetes node failed.
+    Otherwise, return an empty list.
+    """
     if assess_ledgers(attempt, lambda _node: None).loss_possible:
         return []
     return [

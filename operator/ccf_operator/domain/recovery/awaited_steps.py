@@ -58,7 +58,7 @@ def awaited_step(observed: ServiceView) -> AwaitedStep | None:
 
 
 def _may_be_decrypting(voter: NodeAnswers) -> bool:
-    """Return False only for a state that rules it out. An error or an unknown state does not."""
+    """Return whether a node may be decrypting the ledger. Assume that it is if its state is missing or unknown."""
     idle = (StartupState.PART_OF_PUBLIC_NETWORK, StartupState.PART_OF_NETWORK)
     return voter.state is None or voter.state.state not in idle
 
@@ -69,9 +69,10 @@ def _opens_as_successor(leader: NodeAnswers) -> bool:
 
 
 def _commits_in_its_own_view(leader: NodeAnswers) -> bool:
-    """Return whether the primary has committed all entries from before its election.
+    """Return whether the primary has committed a transaction in its current view.
 
-    If it has, no earlier opening can still be committed.
+    All entries from before its election are then either committed or rolled back. So no transaction of an earlier
+    primary that opens the service can still become committed.
     """
     return leader.consensus is not None and leader.commit is not None and leader.commit.view == leader.consensus.view
 

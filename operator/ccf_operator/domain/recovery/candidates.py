@@ -50,7 +50,7 @@ def running_candidates(status: NetworkStatus, attempt: Attempt) -> list[tuple[Ca
 
 
 def with_connection_failure(record: NodeRecord, found: Judgement | None, now: datetime) -> Judgement | None:
-    """Add the connection failure to the timeout of a node that runs but does not respond."""
+    """Return the result `found`, with the connection error added if the node timed out and does not respond."""
     if found is None or found.result is not CandidateResult.TIMED_OUT or not is_unresponsive(record, now):
         return found
     return replace(found, detail=join_sentences(found.detail, describe_unresponsive(record)))
@@ -86,8 +86,9 @@ def why_never_schedulable(context: ReadOnlyContext, candidate: Candidate, record
 def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
     """Return the delay before a candidate's next try.
 
-    After `TRIES` tries, retries continue at long intervals, because the cause may be fixed. Before that, `immediately`
-    skips the delay, so that the volume is measured soon after an abort.
+    After `TRIES` tries, retries continue at long intervals, because someone may still fix the cause. Before that,
+    `immediately` skips the delay. Callers set it after CCF aborts, so that the next node checks soon whether the volume
+    is full.
     """
     if has_exhausted_tries(candidate):
         return EXHAUSTED_BACKOFF.delay(candidate.tries - TRIES + 1)
@@ -95,9 +96,10 @@ def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
 
 
 def failed_with_earlier_spec(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord | None) -> bool:
-    """Return whether a candidate failed with a spec that was corrected since, so that another node may succeed.
+    """Return whether a candidate failed with a spec that has changed since, so that another node may succeed.
 
-    Either it has no node left, or CCF itself failed, which a wrong image or command can cause.
+    If the candidate still has its node `record`, CCF itself must have failed on that node. A wrong image or command can
+    cause such a failure.
     """
     if candidate.result not in _SPEC_MAY_CAUSE or candidate.spec_digest in (None, pod_spec_digest(context.node_spec)):
         return False

@@ -18,7 +18,11 @@ def previous_certificate(service: ServiceStatus, observed: ServiceView) -> str |
 
 
 def is_overlap_over(service: ServiceStatus, service_identity_spec: ServiceIdentity, now: datetime) -> bool:
-    """Return whether the configured overlap has passed. Without that setting, it lasts until the next recovery."""
+    """Return whether the time in which clients should also trust the previous service certificate has passed.
+
+    That time is `spec.serviceIdentity.overlap`, counted from the opening of the recovered service. If the field is not
+    set, the result is always False.
+    """
     overlap = service_identity_spec.overlap
     if service.previous_certificate is None or service.opened_at is None or overlap is None:
         return False

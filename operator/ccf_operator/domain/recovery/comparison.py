@@ -30,7 +30,7 @@ _MAY_YET_RECOVER = frozenset({None, CandidateResult.TIMED_OUT, CandidateResult.U
 
 
 def comparer_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Run a comparer alongside each candidate that waits for one."""
+    """Return the effects that run a comparer pod for each candidate that needs one, and delete the other comparers."""
     attempt = context.status.attempt
     candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
     wanted = [
@@ -90,8 +90,8 @@ def _describe_failure(outcome: Outcome) -> str:
 def _needs_pod(candidate: Candidate, record: NodeRecord, pod: PodView | None) -> bool:
     """Return whether a candidate needs a comparer pod.
 
-    The `stage` container of its current node must have finished. Until then, the recorded survey is from an earlier
-    node.
+    The `stage` container of the candidate's current node must have finished. Until then, the recorded summary of the
+    ledger (`candidate.survey`), which shows whether files are left to compare, comes from an earlier node.
     """
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
     is_live = record.ended is None and record.stop is None and record.machine is not None

@@ -73,9 +73,9 @@ def is_fenced(context: ReadOnlyContext, candidate: Candidate) -> bool:
 
 
 def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> str | None:
-    """Return why the attempt no longer waits for a volume that is not fenced.
+    """Return why the attempt no longer waits for a volume to be fenced, or None while it still waits.
 
-    Record the stops of `nodes_to_fence` first, because a node that was told to stop gets more time.
+    Before you call this, mark the nodes from `nodes_to_fence` to be stopped, because a marked node gets more time.
     """
     foreign = _foreign_pods(context, candidate.volume)
     if foreign and _waited(context.attempt, context.now) > context.spec.recovery.quorum_loss_window + STOPPING:
@@ -92,7 +92,10 @@ def _running_nodes(status: NetworkStatus, candidate: Candidate) -> list[NodeReco
 
 
 def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
-    """Yield the nodes that are marked for fencing but whose pods are not being deleted yet. They can keep running."""
+    """Yield the old service's nodes that are marked for fencing but whose pods are not being deleted yet.
+
+    If the quorum loss is no longer certain, the operator can remove the mark and keep these nodes running.
+    """
     for record in context.status.live_nodes():
         pod = context.pod(record)
         if record.attempt is None and record.stop is StopReason.FENCED and pod is not None and not pod.deleting:
@@ -100,7 +103,11 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
 
 
 def why_volume_stays_in_use(context: ReadOnlyContext, candidate: Candidate) -> str | None:
-    """Return why waiting cannot free the volume of a candidate that has no node and no result yet."""
+    """Return why waiting cannot free a candidate's volume, or None if waiting may help.
+
+    Waiting does not help if the nodes on the volume are unresponsive, or if the API server refuses to delete their
+    pods. The result is always None for a candidate that already has a node or a result.
+    """
     waited = _waited(context.attempt, context.now)
     if waited < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
         return None
@@ -162,9 +169,9 @@ def _foreign_pods(context: ReadOnlyContext, volume: str) -> list[str]:
 def history_for_candidate(
     status: NetworkStatus, attempt: Attempt, spec: CCFNetworkSpec, candidate: Candidate
 ) -> LedgerHistory:
-    """Return what a candidate's next node starts from.
+    """Return which snapshots a candidate's next node may use, and how long it may compare ledger files.
 
-    The node uses no snapshot if this candidate or an earlier winner has failed with one.
+    The node uses no snapshot if this candidate or the winner of an earlier attempt has failed with one.
     """
     compare_ms = _time_to_compare(spec, candidate)
     if candidate.failed_snapshot is not None:
@@ -185,10 +192,11 @@ def _time_to_compare(spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
 
 
 def is_termination_overdue(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:
-    """Return whether the attempt stops waiting for a node to terminate.
+    """Return whether the attempt should stop waiting for the node `record` on a candidate's volume to terminate.
 
-    If the node terminates later, its volume is still fenced. For a node of this attempt that is being replaced, the
-    wait starts when the replacement is due.
+    It stops waiting if the Kubernetes node is not ready, or after a time limit. The limit normally counts from the
+    start of the attempt. For one of the attempt's own nodes, it counts from when the candidate's next try is due. If
+    the node terminates later, its volume can still be fenced and recovered.
     """
     if _machine_is_down(context.observation.machines, record):
         return True
@@ -216,7 +224,10 @@ def _machine_is_down(machines: Mapping[str, MachineView] | None, record: NodeRec
 
 
 def bystanders(context: ReadOnlyContext) -> Iterator[NodeRecord]:
-    """Yield the joiners of the lost service whose volumes hold no ledger of it. They only occupy Kubernetes nodes."""
+    """Yield the responding joiners of the lost service whose volumes are not candidates.
+
+    Their volumes hold no ledger to recover, so the operator stops them only to free capacity on their Kubernetes nodes.
+    """
     volumes = {candidate.volume for candidate in context.attempt.candidates}
     for record in context.status.live_nodes():
         if record.attempt is None and record.volume not in volumes and context.answers(record) is not None:

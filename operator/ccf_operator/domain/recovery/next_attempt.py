@@ -92,9 +92,10 @@ def _failed_snapshot(status: NetworkStatus) -> int | None:
 
 
 def unfinished_start(status: NetworkStatus) -> Start | None:
-    """Return the manual start of the last attempt, if that attempt was superseded.
+    """Return the administrator's request to start a recovery if it still applies to the next attempt, or else None.
 
-    The next attempt continues under the same decision, unless another quorum loss has occurred since.
+    The request still applies if its attempt was the last one and was superseded, and the quorum verdict has not changed
+    since.
     """
     last = status.history[0] if status.history else None
     if last is None or last.result is not AttemptResult.SUPERSEDED:

@@ -25,10 +25,10 @@ _BEFORE_OPENING = frozenset({ServiceState.RECOVERING, ServiceState.WAITING_FOR_R
 
 
 def are_joiners_orphaned(context: ReadOnlyContext, network: Collection[NodeRecord]) -> bool:
-    """Return whether no remaining node of a recovering network can become primary or knows of an opening.
+    """Return whether the remaining nodes of a recovering network can never elect a primary.
 
-    `network` is the winner and its joiners. Every node that may be running must answer in this reconcile, because an
-    unresponsive node proves nothing.
+    None of them may report that the service was opened. `network` is the winner and its joiners. Every node that may be
+    running must answer in this reconcile, because an unresponsive node could still become primary.
     """
     left = [r for r in network if r.ended is None and may_have_started(r, context.pod(r))]
     all_answer = all(context.startup_state(record) is not None for record in left)
@@ -37,11 +37,12 @@ def are_joiners_orphaned(context: ReadOnlyContext, network: Collection[NodeRecor
 
 
 def was_never_open(context: ReadOnlyContext, network: Collection[NodeRecord]) -> bool:
-    """Return whether the remaining nodes of a network with orphaned joiners prove that it was never opened.
+    """Return whether the remaining joiners prove that a recovering network was never opened.
 
-    The winner trusts every joiner, so all joiners count if no other node can have been primary. Two other terminated
-    nodes may have formed a quorum without the winner. In that case, only the joiners in a committed configuration
-    count, because the rest may have been rolled back.
+    Call this only if `are_joiners_orphaned` is true, so that none of the joiners knows of an opening. A joiner counts
+    as a witness only if it was certainly trusted. That holds for all admitted joiners if only the winner can have been
+    primary. If two or more other nodes have terminated, they may have formed a quorum without the winner and rolled
+    back some joins. Only the joiners in a committed configuration count then.
     """
     ended = [r for r in network if r.ended is not None and has_run(r)]
     others = sum(r.name != context.winner.node for r in ended)
@@ -50,10 +51,11 @@ def was_never_open(context: ReadOnlyContext, network: Collection[NodeRecord]) ->
 
 
 def is_opening_excluded(joined: int, ended: int) -> bool:
-    """Return whether `joined` nodes that know of no opening prove that the service was never opened.
+    """Return whether the node counts prove that a recovered service was never opened.
 
-    These nodes were trusted before the service could open, so they belong to the configuration that would have
-    committed the opening. The `ended` terminated nodes must be too few to form a majority of that configuration.
+    `joined` is the number of running nodes that know of no opening, and `ended` is the number of terminated nodes. The
+    running nodes were trusted before the service could open, so they belong to the configuration that would have
+    committed the opening. The terminated nodes could have committed it alone only if they are a majority.
     """
     return joined > 0 and ended <= joined
 
@@ -79,10 +81,11 @@ def _joined(context: ReadOnlyContext, network: Collection[NodeRecord]) -> list[N
 
 
 def _can_never_lead(context: ReadOnlyContext, answers: NodeAnswers) -> bool:
-    """Return whether a joined node reports no opening, and no quorum that could elect it.
+    """Return whether a joined node can never be elected primary and does not report that the service was opened.
 
-    The node must also have been trusted before any opening. Either its ledger shows that, or it is still in the state
-    `PartOfPublicNetwork`.
+    A node cannot be elected if its newest configuration does not include it, or if one of its configurations has lost
+    its majority. The node must also have been trusted before any opening. Either its ledger shows that, or it is still
+    in the state `PartOfPublicNetwork`.
     """
     state, network, consensus = answers.state, answers.network, answers.consensus
     if state is None or consensus is None:

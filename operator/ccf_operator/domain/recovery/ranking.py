@@ -14,7 +14,7 @@ from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult,
 from ccf_operator.model.txid import TxID
 
 _WAS_READ = frozenset({CandidateStage.STAGED, CandidateStage.READING})
-"""The stages in which a candidate's current node has read the ledger. An earlier node's survey may be outdated."""
+"""The stages in which `candidate.survey`, the summary of the ledger, comes from the candidate's current node."""
 
 _LEDGER_IN_FORK = re.compile(r"\S+ \(\d+\.\d+\)")
 """How every operator release names a ledger in `attempt.forks`: `<volume> (<TxID>)`."""
@@ -51,8 +51,8 @@ def best_candidate(attempt: Attempt) -> Candidate | None:
 def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
     """Return the unfinished candidates that can no longer win.
 
-    `stage` has verified that their ledgers are intact and belong to this service. None of them continues past the best
-    recovered ledger, not even in an older view.
+    The `stage` init container has verified that their ledgers are intact and belong to the service to recover. Neither
+    the last TxID nor the last seqno of these ledgers is greater than that of the best recovered ledger.
     """
     best = best_candidate(attempt)
     if best is None or attempt.pinned is not None:
@@ -71,7 +71,10 @@ def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
 
 
 def ends_within(survey: Survey | None, service: str, end: TxID) -> bool:
-    """Return whether a survey shows an intact ledger of this service that ends at or before `end`."""
+    """Return whether `survey`, the summary of a ledger, shows an intact ledger of `service` that does not pass `end`.
+
+    Both the last signed TxID and its seqno must be at or before `end`, because an older view can have a greater seqno.
+    """
     if survey is None or not survey.sound or survey.last_signed is None or survey.service_key != service:
         return False
     return survey.last_signed <= end and survey.last_signed.seqno <= end.seqno

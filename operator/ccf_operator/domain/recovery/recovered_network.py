@@ -1,8 +1,10 @@
 """Rules for an attempt that has a winner.
 
-They decide which nodes stop or join, when the members are asked to accept the service, and when the recovering network
-is lost. Once joiners exist, that network has its own quorum. It then survives the winner's termination unless its
-quorum is provably lost.
+The recovering network consists of the winner and its joiners. The rules decide which nodes stop or join, when the
+members are asked to accept the service, and when that network is lost. Once joiners exist, the network has its own
+quorum. It then survives the winner's termination unless its quorum is provably lost.
+
+In a dead end, the service reports that it waits for recovery shares, but CCF can no longer open it.
 """
 
 from __future__ import annotations
@@ -98,7 +100,11 @@ def shows_acceptance(observed: ServiceView) -> bool:
 
 
 def may_have_been_accepted(context: ReadOnlyContext) -> bool:
-    """Return whether the members may have accepted the recovered service. A running primary can rule that out."""
+    """Return whether the members may have accepted the recovered service.
+
+    If an acceptance was seen earlier, the result is True. Otherwise, the primary's answer decides. Without a primary,
+    the result is True if the members had an opportunity to accept.
+    """
     awaits = awaited_step(recovering_view(context))
     if context.attempt.timeline.accepted_at is not None:
         return True
@@ -187,11 +193,14 @@ def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> Qu
 
 
 def _needs_terminated_nodes(context: ReadOnlyContext, observed: ServiceView) -> bool:
-    """Return whether all running nodes report an unopened service that needs terminated nodes for a quorum.
+    """Return whether the recovering network is unopened and can never commit again, because trusted nodes terminated.
 
-    CCF needs a quorum in every active configuration, and it does not withdraw a configuration (CCF facts §0.9). The
-    answers are reliable only while the committed configuration can still form a majority, because one of its nodes
-    would then know of an opening.
+    Every running node of its configurations must report that the members have not accepted the service, and must list
+    an active configuration that has lost its majority. CCF needs a quorum in every active configuration, and it does
+    not withdraw a configuration (CCF facts §0.9).
+
+    The result is False if the committed configuration has lost its majority too. The terminated nodes could then have
+    opened the service without any running node knowing of it.
     """
     ended = terminated_nodes(context.status.nodes)
     if has_lost_majority(committed_nodes(context, list(_network(context))), ended):
@@ -215,19 +224,21 @@ def named_nodes(attempt: Attempt) -> set[str]:
 
 
 def commit_at_dead_end(observed: ServiceView) -> TxID | None:
-    """Return the primary's commit point if the network seems to be in the state that CCF cannot leave.
+    """Return the primary's last committed TxID if the network seems to be in a dead end, and None otherwise.
 
-    Only a node that was primary when it finished reading the ledger could open the service from there.
+    In a dead end, the ledger is decrypted but the service still reports that it waits for recovery shares. Only a node
+    that was primary when it finished decrypting opens the service, so a primary that is elected later never does.
     """
     leader = observed.leader
     return leader.commit if leader is not None and awaited_step(observed) is AwaitedStep.DEAD_END else None
 
 
 def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> UnopenableNetwork | None:
-    """Return the proof of a dead end, once the network has stayed in one for long enough.
+    """Return why the network cannot be opened if it has been in a dead end for long enough, and None otherwise.
 
-    One reconcile proves nothing, because a node shows this state briefly while it opens the service. Every reconcile
-    during `DEAD_END_CONFIRMATION_TIME` must see this state, with the same primary in the same view.
+    In a dead end, the service reports that it waits for recovery shares although the ledger is decrypted. A node also
+    shows that state briefly while it opens the service, so one reconcile proves nothing. Every reconcile during
+    `DEAD_END_CONFIRMATION_TIME` must see the state, with the same primary in the same view.
     """
     if attempt.stuck_since is None or now - attempt.stuck_since <= DEAD_END_CONFIRMATION_TIME:
         return None
@@ -272,11 +283,11 @@ def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: Netwo
 
 
 def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) -> int | None:
-    """Return the seqno of the winner's snapshot if the last joiner failed because it had no snapshot.
+    """Return the seqno of the snapshot that the winner started from, if the last joiner failed for lack of a snapshot.
 
-    A winner that replays the ledger from the first entry would admit that joiner. However, the current winner is
-    running, and the members can open its service at any time. Only an administrator may therefore abort the attempt for
-    this reason (rules 13 and 15).
+    The next attempt then recovers without a snapshot, because a winner that replays the entire ledger admits such
+    joiners. The operator does not end the current attempt for this reason, because the members can open its service at
+    any time. Only an administrator may abort it (rules 13 and 15 in docs/development/recovery-rules.md).
     """
     winner = attempt.winner
     if winner is None or failures is None or not failures.no_snapshot or failures.last_at < winner.chosen_at:

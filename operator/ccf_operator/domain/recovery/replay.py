@@ -1,10 +1,11 @@
 """Sets the time limit for a candidate whose CCF release reports no progress while it replays the public ledger.
 
-From CCF 7.0.12, a replaying node refuses `/node/state`, and no other endpoint shows how far it is. Its log has a line
-for each entry, but only at some log levels, so no decision depends on that.
+From CCF 7.0.12, a replaying node refuses `/node/state`, and no other endpoint shows its progress. The node logs a line
+for each entry, but only at some log levels, so the operator does not rely on the log.
 
-The operator therefore treats each refusal as a sign of life, which restarts `candidateDeadline` as progress does. A
-hung replay refuses in the same way, so the whole replay also has a limit that grows with the length of the ledger.
+The operator therefore treats each refusal as a sign that the node is alive, and restarts the timer for
+`candidateDeadline`. A node whose replay hangs refuses in the same way, so the whole replay also has a time limit that
+grows with the length of the ledger.
 """
 
 from __future__ import annotations
@@ -17,7 +18,10 @@ from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL, UNHEARD
 from ccf_operator.domain.recovery.results import Judgement
 
 TRANSACTIONS_PER_DEADLINE = 100_000
-"""The limit grows by one `candidateDeadline` for this many transactions: 167 a second at the default of 10 minutes."""
+"""The replay's time limit grows by one `candidateDeadline` for this many transactions.
+
+With the default deadline of 10 minutes, a node must replay about 167 transactions a second.
+"""
 
 
 def replay_limit(candidate: Candidate, deadline: timedelta) -> timedelta:
@@ -37,7 +41,11 @@ def unmeasured_replay_time(candidate: Candidate, answers: NodeAnswers | None, no
 def last_sign_of_life(
     candidate: Candidate, answers: NodeAnswers | None, deadline: timedelta, now: datetime
 ) -> datetime | None:
-    """Return the candidate's next `progress_at`. It advances at intervals while the replay is within its limit."""
+    """Return the new value of `candidate.progress_at`, from which the progress deadline counts.
+
+    While the node answers that it is replaying and is within `replay_limit`, the value advances to `now` at intervals.
+    Otherwise, it is unchanged.
+    """
     is_alive = bool(unmeasured_replay_time(candidate, answers, now)) and not judge_replay(
         candidate, answers, deadline, now
     )

@@ -1,12 +1,13 @@
 """Judges the result of each recovery candidate.
 
-The operator verifies what a node claims to have recovered (CCF facts §4.6, §8.8). The new service must be the successor
-of the lost one, and it must contain everything that the survey of the ledger files found.
+Before CCF starts, the `stage` init container verifies the ledger files and reports a summary, called the survey. The
+operator checks what a node claims to have recovered (CCF facts §4.6, §8.8). The new service must be the successor of
+the lost one, and it must contain everything that the survey found.
 
 CCF recovers a ledger that is damaged in the middle without reporting an error. Only the name of the new chunk file
-reveals that: `startup_seqno` refers to a snapshot, and `/node/commit` counts only what was recovered. The operator
-therefore relies on the survey. All Merkle roots and signatures must be valid, and the last signature must be the
-recovered TxID.
+reveals the damage: `startup_seqno` refers to a snapshot, and `/node/commit` counts only what was recovered. The
+operator therefore relies on the survey. All Merkle roots and signatures must be valid, and the last signature must be
+the recovered TxID.
 """
 
 from __future__ import annotations
@@ -49,9 +50,9 @@ _SURVEY_LIMIT = 4
 ABORTS = 3
 """How many times CCF must abort on a ledger that may be intact before the ledger counts as damaged.
 
-CCF aborts in the same way on a full volume as on a damaged ledger, and its log wording changes between releases. So the
-volume is measured instead: the init container of the next node refuses to start on a full volume, which resets the
-count. One retry is not enough, because space can be freed between an abort and that measurement.
+CCF aborts in the same way on a full volume as on a damaged ledger, and its log wording changes between releases. The
+operator therefore retries, and the init container of the next node measures the free disk space. If the volume is full,
+the count is reset. One retry is not enough, because space can be freed between an abort and that measurement.
 """
 
 
@@ -118,7 +119,10 @@ def stage_of(candidate: Candidate, record: NodeRecord) -> CandidateStage:
 
 
 def count_aborts(aborts: int | None, ended: Ended | None) -> int | None:
-    """Return a candidate's abort count, given its node's termination. A full volume resets the count."""
+    """Return the new count of a candidate's CCF aborts. `ended` is the termination of its node, if any.
+
+    A CCF failure adds one. A full volume resets the count to None, because it can explain the earlier aborts.
+    """
     if ended is not None and found_no_room(ended):
         return None
     return (aborts or 0) + 1 if ended is not None and describe_ccf_failure(ended) is not None else aborts
@@ -158,7 +162,11 @@ def _may_be_intact(candidate: Candidate, attempt: Attempt) -> bool:
 
 
 def blame_snapshot(candidate: Candidate, found: Judgement | None) -> Judgement | None:
-    """Turn a failure into a retry without a snapshot, if the candidate's snapshot may have caused it."""
+    """Return a retry instead of the result `found` if the candidate's snapshot may have caused the failure.
+
+    This applies if the node started from a snapshot and then aborted, timed out, or found its ledger damaged. The next
+    node starts without a snapshot. In all other cases, return `found` itself.
+    """
     if found is None or candidate.snapshot is None:
         return found
     if not found.aborted and found.result not in (CandidateResult.DAMAGED, CandidateResult.TIMED_OUT):
@@ -168,9 +176,10 @@ def blame_snapshot(candidate: Candidate, found: Judgement | None) -> Judgement |
 
 
 def blame_uncompared_files(found: Judgement | None, candidate: Candidate, failure: str | None) -> Judgement | None:
-    """Turn a result into a retry if the comparer failed, or if the ledger seems damaged before it is fully compared.
+    """Return a retry instead of the result `found` if the ledger files must be compared before CCF starts.
 
-    `failure` is the failure of the comparer pod. In all other cases, return `found` itself.
+    This applies if the comparer pod failed (see `comparison.py`), and `failure` then explains why. It also applies if
+    the ledger seems damaged before all files were compared. In all other cases, return `found` itself.
     """
     damage = found.detail if found is not None and (found.aborted or found.result is CandidateResult.DAMAGED) else None
     why = failure or (damage if candidate.awaits_comparison and not candidate.compares_first else None)

@@ -35,10 +35,10 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
 
 
 def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
-    """Return the token that operator release 7e05a18 showed for the same choice.
+    """Return the approval token that operator release 7e05a18 showed for the same candidate and possible data loss.
 
-    That release digested the text of the possible loss. The token still counts if that release recorded the approval,
-    or if the decision was created before the upgraded operator replaced the token in the status.
+    That release computed the digest from the text that describes the loss. The operator still accepts this token, so
+    that an approval given before or during an operator upgrade stays valid.
     """
     best = best_candidate(attempt)
     what = [best.volume, str(best.tx_id)] if best is not None else []

@@ -50,10 +50,10 @@ Choice = Winner | AttemptState | RecoverInstead | ForgetPriorNetwork
 
 
 def is_awaiting_results(context: ReadOnlyContext) -> bool:
-    """Return whether the choice must wait for a candidate that has no result.
+    """Return whether the choice of a winner must wait for a candidate that has no result.
 
-    A candidate that cannot win is skipped. The exceptions need all results: the choice may require approval, or the
-    attempt recovers a prior network.
+    The operator normally does not wait for a candidate that cannot win. It waits for all candidates if the choice may
+    require approval, or if the attempt recovers the network of an earlier attempt.
     """
     attempt = context.attempt
     waiting, surpassed = [c for c in attempt.candidates if c.result is None], surpassed_candidates(attempt)
@@ -109,7 +109,10 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
 
 
 def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
-    """Return the doubtful prior network if a candidate's volume shows that it was opened."""
+    """Return the network of an earlier attempt that the members opened without being asked to, or None.
+
+    The operator learns of such an opening only from the ledger files on a candidate's volume.
+    """
     doubtful = context.status.prior_network(Opening.DOUBTFUL)
     surveys = [c.survey for c in context.attempt.candidates if c.survey is not None]
     shown = doubtful is not None and any(doubtful.public_key in survey.later_services for survey in surveys)
@@ -119,10 +122,10 @@ def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:
 def _resolve_unopened_network(
     context: ReadOnlyContext, assessment: LossAssessment, approved: Approval | None
 ) -> Choice:
-    """Decide about a prior network whose ledgers do not show that the members opened it.
+    """Discard the network of an earlier attempt whose ledgers show no opening, or request approval to discard it.
 
-    If no data can be missing from those ledgers, it was never opened, and the service before it is recovered instead.
-    Otherwise, discarding it requires approval.
+    If no data can be missing from those ledgers, the members never opened that network, and the next attempt recovers
+    the service before it. Otherwise, the missing data could contain the opening, so an administrator must approve.
     """
     attempt = context.attempt
     if approved is None and approval.is_required_to_discard(assessment):

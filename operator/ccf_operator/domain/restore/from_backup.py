@@ -85,9 +85,10 @@ class LedgerOrigin:
 
 
 def continues_ledger(network_uid: str, status: NetworkStatus, origin: LedgerOrigin) -> bool:
-    """Return whether a network continues this ledger, after any number of recoveries and restores.
+    """Return whether a network's ledger continues the backed-up ledger that `origin` identifies.
 
-    A network whose nodes have all terminated also counts, because it can be recovered at any time.
+    Any number of recoveries and restores may lie between the two. The operator uses this to avoid restoring a second
+    copy of a service. A network whose nodes have all terminated also counts, because it can be recovered at any time.
     """
     service, key = status.service, origin.key
     if origin.first_key is not None and service.first_key == origin.first_key:

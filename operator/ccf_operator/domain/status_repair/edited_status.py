@@ -25,7 +25,7 @@ from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.model.txid import TxID
 
 SETTLED = timedelta(seconds=10)
-"""The minimum age of a recorded value before a lower response disproves it.
+"""How old a recorded high-water mark or configuration must be before a lower commit point can disprove it.
 
 The responses in one reconcile are from slightly different times.
 """
@@ -44,9 +44,9 @@ def is_without_service_and_nodes(status: NetworkStatus) -> bool:
 def corrected_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[int]:
     """Return the corrected list of the generations that make up a volume's ledger.
 
-    The generations must be in ascending order. The PVC's annotation replaces the list if the last generation was never
-    assigned, or if the list lacks the ancestors of a recovered node. A recovered node's ledger is incomplete without
-    them.
+    The result is in ascending order. The list in the PVC's annotation replaces the recorded one in two cases. One is
+    that the last recorded generation was never assigned to a node. The other is that the list has only the generation
+    of a node that recovered the ledger, which is incomplete without the earlier generations.
     """
     lineage, claim = sorted({*volume.lineage}), context.claim(volume.name)
     annotation = annotation_on(claim) if claim is not None else None
@@ -63,11 +63,13 @@ def _lacks_ancestors(status: NetworkStatus, volume: str, lineage: list[int]) -> 
 
 
 def why_adoption_is_over(status: NetworkStatus) -> str | None:
-    """Return why a recorded adoption cannot be current.
+    """Return why `status.adopted` is obsolete and must be removed, or None if it is absent or may still apply.
 
-    An adoption lasts until its service is open again, and until then all nodes belong to attempts. During an adoption,
-    quorum loss counts as proven whenever no primary is seen, and PVC annotations do not outweigh the status. In a
-    network that has nodes, either could stop them.
+    An adoption lasts until its service is open again, and until then all nodes belong to recovery attempts. A node
+    outside any attempt therefore shows that the adoption is over.
+
+    An obsolete adoption could make the operator stop healthy nodes. During an adoption, the operator treats any absence
+    of a primary as proven quorum loss, and does not check the status against the PVC annotations.
     """
     nodes = sorted(record.name for record in status.nodes if record.attempt is None)
     if status.adopted is None or not nodes:
@@ -79,11 +81,13 @@ def why_adoption_is_over(status: NetworkStatus) -> str | None:
 
 
 def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, str]]:
-    """Yield each node whose recorded ID is unknown, with the ID that the service or the PVC annotation has for it.
+    """Yield each node whose recorded ID is wrong or missing, with the ID that CCF or the PVC annotation has for it.
 
-    With a wrong ID, the operator would permanently treat the node's responses as an impostor's, and the node as outside
-    its service. A node without an ID may not have responded yet. But if its PVC has the ID, the node did respond, and
-    its termination proves nothing without that ID.
+    With a wrong ID, the operator would permanently reject the node's responses and treat the node as outside its
+    service.
+
+    A missing ID is normal for a node that has not responded yet, so it is restored only from the PVC annotation. An ID
+    there shows that the node did respond. Without the ID, the node's termination would not count toward quorum loss.
     """
     relevant = relevant_node_ids(context.status)
     unknown = [record for record in context.status.nodes if record.node_id not in relevant]
@@ -126,10 +130,11 @@ def why_not_to_start(status: NetworkStatus, network_uid: str, start: Start) -> s
 
 
 def evidence_of_running(context: ReadOnlyContext, record: NodeRecord, ended: Ended) -> str | None:
-    """Return the evidence that a node with a recorded termination is still running.
+    """Return a sentence that shows that a node with a recorded termination is still running, or None.
 
-    Its kubelet may report that the same pod runs, or the node may answer. A terminated container never runs again. If
-    the termination was inferred from its Kubernetes node, that node must be back without a reboot.
+    Either the node responds, or the kubelet reports that its pod is running. Both disprove the record, because a
+    terminated container never runs again. If the termination was inferred from the state of the Kubernetes node, that
+    Kubernetes node must be ready again and must not have rebooted.
     """
     pod, answers = context.pod(record), context.observation.answers.get(record.name)
     if pod is None or pod.ccf.terminated is not None:
@@ -153,9 +158,12 @@ def _is_ready_without_reboot(machines: Mapping[str, MachineView] | None, record:
 def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, StopReason]]:
     """Yield the nodes that are marked to stop although the service needs them, each with the recorded reason.
 
-    A node may stop only after the members remove it, an administrator requests it, or quorum loss is proven. Without a
-    primary, the last known configuration counts, and a justified stop is decided again later. A node of a recovering
-    network never stops while it is part of it. A pod deletion that was already requested cannot be undone.
+    A node of the service may stop only after the members remove it, an administrator requests it, or quorum loss is
+    proven. A node of a recovering network may not stop while it is in that network's configuration.
+
+    The check uses the last recorded configuration, even if there is no primary. If that cancels a justified stop, a
+    later step marks the node again. Nodes whose pods are already being deleted are skipped, because a deletion cannot
+    be undone.
     """
     needed, attempt = _needed(context.status, observed), context.status.attempt
     for record in context.status.live_nodes():
@@ -182,7 +190,11 @@ def _needed(status: NetworkStatus, observed: ServiceView) -> set[str]:
 def commit_below_mark(
     configuration: Configuration | None, observed: ServiceView, mark: HighWaterMark, now: datetime
 ) -> TxID | None:
-    """Return the service's commit point if its primary and all of its nodes are below the high-water mark."""
+    """Return the service's last committed TxID if it proves that the high-water mark is too high, or else None.
+
+    The proof needs a primary and an answer from every node of the configuration, all below the mark. A mark that was
+    recorded less than `SETTLED` ago is never disproved.
+    """
     commit = observed.commit()
     if commit is None or mark.service != observed.key or not _all_answer(configuration, observed):
         return None

@@ -113,7 +113,10 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
 
 
 def _awaits_previous_identity(leader: NodeAnswers) -> bool:
-    """Return whether the request for the previous service's certificate is pending. Clients must keep receiving it."""
+    """Return whether the primary of a recovered service has yet to answer the request for the previous certificate.
+
+    The rebuild waits for that answer, because the operator must keep publishing the previous certificate to clients.
+    """
     recovered = leader.network is not None and leader.network.recovery_count > 0
     return recovered and leader.previous_identity is None and leader.awaited
 
@@ -121,7 +124,8 @@ def _awaits_previous_identity(leader: NodeAnswers) -> bool:
 def _records(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the node records from the pods, merged with the status records of the same pods.
 
-    Skip the pods that `stage` refused to start. They never ran CCF, and their plans are out of date.
+    Skip a pod whose `stage` init container exited because other nodes had already used its generation or a later one.
+    Such a pod was planned from an outdated status and never ran CCF.
     """
     pods = [p for p in context.observation.pods.values() if not read_claims(p.stage.terminated)]
     return [_merge_with_status(context, record) for record in records_from_pods(pods, context.uid)]
@@ -137,7 +141,11 @@ def _merge_with_status(context: ReadOnlyContext, found: NodeRecord) -> NodeRecor
 
 
 def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> ServiceView | None:
-    """Return the pods' only service if it is open with a quorum and no candidate could belong to another service."""
+    """Return the view of the service that the pods run, or None if the evidence is unclear.
+
+    All responding nodes must report the same service, and it must be open with a quorum. Every node pod must have a
+    record in `records`. Every pod of a recovery attempt must respond, because it could otherwise run another service.
+    """
     responses = {record.name: context.answers(record) for record in records}
     keys = {answers.network.service_key for answers in responses.values() if answers is not None and answers.network}
     own = sum(p.owner_uid == context.uid and not only_reads(p) for p in context.observation.pods.values())
@@ -206,9 +214,11 @@ def _volume(
 def _lineage(
     claim: ClaimView, annotation: VolumeAnnotation | None, records: list[NodeRecord], observed: ServiceView
 ) -> list[int]:
-    """Return the generations that hold the service's ledger: those in the annotation, plus the winner's if needed.
+    """Return the generations that hold the service's ledger on a PVC, or an empty list if they are not known.
 
-    A joiner's generation is a complete copy, and `quorum.service.updated_volumes` finds it as usual.
+    They come from the annotation. If the annotation describes the previous service, the generation of the winner that
+    recovered it on this volume is added. A joiner's generation needs no handling here, because it is a complete copy
+    that `quorum.service.updated_volumes` records later.
     """
     if annotation is None:
         return []
@@ -223,7 +233,10 @@ def _lineage(
 
 
 def _have_lineages(volumes: list[VolumeRecord], records: list[NodeRecord], observed: ServiceView) -> bool:
-    """Return whether the lineage of every recovered node is known. Its ledger is incomplete without the ancestors."""
+    """Return whether the lineage is known for the volume of every responding node that recovered a ledger.
+
+    The generation of such a node holds only the end of the ledger, so it is incomplete without the earlier generations.
+    """
     known = {volume.name for volume in volumes if volume.lineage}
     return all(
         record.volume in known
@@ -302,9 +315,10 @@ def _must_keep_record(
     annotated: dict[str, VolumeAnnotation],
     observed: ServiceView,
 ) -> bool:
-    """Return whether to keep the record of a node without a pod: it is in the service, or not known to be terminated.
+    """Return whether the rebuilt status must keep `old`, the record of a node whose pod is gone.
 
-    If a later node received its volume, its termination was already proven.
+    The record of a terminated node is kept while the node is in a configuration of the service. Any other record is
+    kept unless a later node has received its volume, which happens only after a proven termination.
     """
     if any(record.name == old.name for record in records) or old.pod_uid is None:
         return False

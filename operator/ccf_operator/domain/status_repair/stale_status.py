@@ -146,11 +146,11 @@ def may_run_ccf(machines: Mapping[str, MachineView] | None, pod: PodView, now: d
 
 
 def describe_written_ledger(status: NetworkStatus, pod: PodView) -> str | None:
-    """Return a noun phrase for the generation of the current ledger that this pod wrote, or None.
+    """Return a phrase such as `gen-2 of <volume>` if this pod wrote part of the current ledger, and None otherwise.
 
-    The status must have a node for such a pod as long as the pod exists, even if it terminated, because a termination
-    counts as proof only in a node's record. The exception is an adoption after a lost status, which has no records of
-    the earlier nodes.
+    The status must have a node for such a pod as long as the pod exists, because a termination counts as proof only in
+    a node's record. The result is always None during an adoption, because the status then has no records of the earlier
+    nodes.
     """
     volume = status.volume(pod.volume or "")
     if status.adopted is not None or volume is None or not _may_have_run(pod):
@@ -319,10 +319,10 @@ def _check_identity(context: ReadOnlyContext, observed: ServiceView) -> Iterator
 
 
 def _check_missing_records(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
-    """Detect missing fields. After a service opens, its status always has nodes, volumes, certificate and
-    configuration.
+    """Yield evidence for each required field that is missing from the status of a service that was opened.
 
-    If there is a primary, the operator restores the certificate and the configuration from its responses instead.
+    Such a status always has nodes, volumes, a certificate and a configuration. The last two are not reported while
+    there is a primary, because the operator restores them from the primary's responses.
     """
     if status.service.opened_at is None:
         return
@@ -339,10 +339,11 @@ def _check_missing_records(status: NetworkStatus, observed: ServiceView) -> Iter
 
 
 def _check_configuration_nodes(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
-    """Detect a status with so few of the configuration's nodes that their termination could never prove quorum loss.
+    """Yield evidence if the status lacks the records of so many configured nodes that quorum loss cannot be proven.
 
-    A node that has not reported its ID may be one of the missing nodes. While there is a primary, the members can
-    remove the unknown nodes instead.
+    The proof needs the recorded termination of enough nodes. A record without a node ID is counted as present, because
+    it may belong to one of the missing nodes. Nothing is reported while there is a primary, because the members can
+    then remove the unknown nodes.
     """
     known = status.configuration
     if known is None or known.service != status.service.public_key or status.attempt is not None or observed.primary:
@@ -484,7 +485,11 @@ def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[Claim
 
 
 def read_claims(terminated: Terminated | None) -> list[ClaimedGeneration]:
-    """Return the generations that made `stage` exit as outdated: other nodes' generations at or above its own."""
+    """Return the generations of other nodes that made the `stage` init container refuse to start a node.
+
+    `stage` refuses if another node has already used this node's generation or a later one, which means that the node
+    was planned from an outdated status. The list is empty if `stage` did not exit for that reason.
+    """
     if terminated is None or terminated.exit_code != ExitCode.OUTDATED:
         return []
     report = parse_report(terminated.message)

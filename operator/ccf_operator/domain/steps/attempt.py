@@ -96,7 +96,11 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
 
 
 def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
-    """Move to the next phase when every volume is fenced, and again when every candidate has a result."""
+    """Advance an attempt that has no winner yet.
+
+    The attempt moves from `Fencing` to `Recovering` when every volume is fenced or skipped. The operator tries to
+    choose a winner when the candidates have enough results and the quorum loss is proven.
+    """
     attempt = draft.attempt
     if loss.proven and other_candidates_suffice(draft.status, draft.attempt, draft.spec.recovery):
         for candidate in attempt.candidates:
@@ -128,7 +132,10 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
 
 
 def _make_choice(draft: Draft) -> None:
-    """Record the possible loss and any forks, then apply the result of `choose`."""
+    """Record the possible data loss and any ledger forks, and act on the result of `choose`.
+
+    The result is a winner, a reason to wait, or the replacement of this attempt with one that recovers another service.
+    """
     attempt = draft.attempt
     assessment = assess_data_loss(draft.status, attempt, draft.spec.recovery)
     attempt.possible_loss = describe_assessment(assessment)
@@ -249,7 +256,11 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
 
 
 def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
-    """Stop the losers, add joiners, and then ask the members to accept. All of this requires a proven quorum loss."""
+    """Stop the losers, add joiners to the winner's network, and then ask the members to accept the recovered service.
+
+    The losers are the candidate nodes that were not chosen. These actions wait until the old service's quorum loss is
+    proven. `observed` describes the recovering network, and `base` and `loss` describe the old service.
+    """
     status, attempt, leader = draft.status, draft.attempt, observed.leader
     attempt.reason, attempt.message = None, ""
     is_alone = all(record.ended is not None for record in losers(status, attempt, draft.winner))

@@ -39,7 +39,7 @@ HISTORY = 10
 
 
 def begin_attempt(draft: Draft) -> Attempt:
-    """Record a new attempt. This ends a pause."""
+    """Record a new recovery attempt in the status and return it. If recovery was paused, clear the pause."""
     status, attempt = draft.status, new_attempt(draft)
     if status.start is None:  # A manual start has already reserved the number.
         status.counters.next_attempt = attempt.number + 1
@@ -69,7 +69,12 @@ def enter(attempt: Attempt, state: AttemptState) -> None:
 
 
 def record_prior_network(draft: Draft, opening: Opening) -> None:
-    """Record a recovered network that is lost, so that later attempts find out whether it was opened."""
+    """Record the current attempt's lost network in `status.priorNetworks`.
+
+    Later attempts use the record to find out whether the members had opened that network. `opening` states how likely
+    that is. If it is `Doubtful`, also mark the generations that the network's nodes may have written, so that the next
+    candidates check them for an opening.
+    """
     attempt, winner = draft.attempt, draft.winner
     forget_prior_network(draft, opening)
     draft.status.prior_networks.append(_lost_network(draft, opening))
@@ -92,7 +97,7 @@ def _may_have_written(record: NodeRecord) -> bool:
 
 
 def forget_prior_network(draft: Draft, opening: Opening) -> None:
-    """Forget the prior network of this kind, because it no longer matters whether it was opened."""
+    """Remove the entry with this `opening` from `status.priorNetworks`, so that no later attempt recovers it."""
     draft.status.prior_networks = [it for it in draft.status.prior_networks if it.opening is not opening]
 
 
@@ -128,7 +133,10 @@ def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
 
 
 def adopt_prior_network(draft: Draft) -> None:
-    """Make the prior network the last open service, because its ledger shows that it was opened."""
+    """Record the possibly opened network from `status.priorNetworks` as the last open service.
+
+    Call this when its recovered ledger shows that the members did open it. Without such a network, nothing changes.
+    """
     status, found = draft.status, draft.status.prior_network(Opening.POSSIBLE)
     if found is None:
         return
@@ -224,7 +232,10 @@ def complete_attempt(draft: Draft) -> None:
 
 
 def _end(draft: Draft, result: AttemptResult, message: str) -> None:
-    """Move the attempt to the history and stop its nodes. After a success, no node belongs to it any more."""
+    """Move the attempt to `status.history` with this result, and stop the nodes that still belong to the attempt.
+
+    A successful attempt stops no running node here, because `complete_attempt` has moved its nodes to the service.
+    """
     attempt = draft.attempt
     check(attempt.phase, result)
     for record in draft.status.nodes:
@@ -250,7 +261,11 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
 
 
 def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
-    """Return the seqno of the winner's snapshot if CCF failed on that node. A killed node does not count."""
+    """Return the seqno of the snapshot that the winner started from, if CCF then failed on that node.
+
+    The snapshot may have caused the failure, so the next attempt avoids it. Return None if the node was killed from
+    outside, or has not failed.
+    """
     attempt = context.attempt
     record = context.status.node(attempt.winner.node) if attempt.winner is not None else None
     if record is None or record.ended is None or describe_ccf_failure(record.ended) is None:

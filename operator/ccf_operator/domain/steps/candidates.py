@@ -28,9 +28,10 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 def retry_corrected_candidates(draft: Draft) -> None:
-    """Restart the candidates whose nodes never started or failed, if the spec was corrected since.
+    """Schedule a new node for each candidate whose node failed or never started, if the spec has changed since.
 
-    This does not count as a try. The ledger is unchanged, because each candidate writes to its own generation.
+    The candidate's count of tries is reset. A restart is safe because each node writes only to its own generation, so
+    the ledger to recover is unchanged.
     """
     if not may_start_candidate(draft):
         return
@@ -60,10 +61,11 @@ def gather_results(draft: Draft) -> None:
 
 
 def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
-    """Stop a candidate that found a writer on its volume, and revoke the termination of that writer.
+    """Stop a candidate's node that found another process writing to its volume.
 
-    The volume is fenced again after the writer terminates. If no recorded termination is in doubt, this is a normal
-    retry.
+    `record` is the candidate's node. The writer may be an earlier node that was wrongly recorded as terminated. In that
+    case, revoke the recorded termination, so that the volume must be fenced again. If no earlier node can be the
+    writer, schedule a normal retry.
     """
     writers = active_writers(draft.status.nodes, record)
     if not writers:
@@ -105,8 +107,8 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         if found.again:
             _retry_later(draft, candidate, record, immediately=found.aborted)
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
-        # This says nothing about the ledger, so it is not a try. The next node gets twice the time, but the other
-        # candidates do not wait for it.
+        # A pod that never starts shows nothing about the ledger, so it does not count as a try. The next node gets
+        # twice as long to start, but the other candidates do not wait for that node.
         why = join_sentences(f"Node {record.name} did not start: {describe_state(record.state)}")
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         candidate.unstarted += 1
@@ -150,9 +152,10 @@ def update_candidate(
     now: datetime,
     refused: RefusedEffect | None = None,
 ) -> None:
-    """Record a candidate's stage, survey and replay progress from its node `record`.
+    """Record a candidate's stage and replay progress, and the summary of its ledger files (the survey).
 
-    `refused` is set while the API server refuses to create the pod. The start deadline begins when that ends.
+    `record` is the candidate's node. `refused` is set while the API server refuses to create the pod. The deadline for
+    starting the pod counts from the end of that refusal.
     """
     if candidate.stage is CandidateStage.REFUSED and refused is None:
         candidate.created_at = now

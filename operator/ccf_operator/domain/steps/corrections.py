@@ -1,4 +1,4 @@
-"""Steps that undo single edits of the status. `restore/edited_status.py` has the rules that detect them.
+"""Steps that undo single edits of the status. `status_repair/edited_status.py` has the rules that detect them.
 
 Each correction runs as soon as its evidence is available, and before any step that relies on the corrected field.
 """
@@ -27,21 +27,25 @@ def correct_from_pod(record: NodeRecord, pod: PodView) -> None:
 
 
 def forget_empty_network(draft: Draft) -> None:
-    """Treat a recovering network without nodes as not seen yet. Otherwise, its loss could never be proven."""
+    """Clear the recorded configuration of the recovering network if it lists no nodes.
+
+    An empty configuration can never prove a quorum loss, so the attempt could wait forever. After it is cleared, the
+    operator records the configuration again from the nodes' answers.
+    """
     attempt = draft.status.attempt
     if attempt is not None and attempt.network is not None and not attempt.network.nodes:
         attempt.network = None
 
 
 def correct_adoption(draft: Draft) -> None:
-    """Forget an adoption whose service has been reopened."""
+    """Clear `status.adopted` if the service from the adopted volumes has already been recovered and reopened."""
     if (why := edited_status.why_adoption_is_over(draft.status)) is not None:
         draft.status.adopted = None
         draft.add(Event(EventReason.ADOPTION_TAKEN_BACK, why, warning=True))
 
 
 def correct_node_ids(draft: Draft) -> None:
-    """Replace node IDs that the service does not know."""
+    """Replace each recorded node ID that the service does not know with the ID from CCF or the PVC annotation."""
     for record, node_id in edited_status.corrected_node_ids(draft):
         before = record.node_id[:8] if record.node_id is not None else "no ID"
         record.node_id = node_id
@@ -55,7 +59,7 @@ def correct_node_ids(draft: Draft) -> None:
 
 
 def correct_start(draft: Draft) -> None:
-    """Cancel a manual start of a recovery that no current decision supports."""
+    """Cancel a manually started recovery if no applied decision requested it, or if its attempt is already over."""
     start = draft.status.start
     if start is not None and (why := edited_status.why_not_to_start(draft.status, draft.uid, start)) is not None:
         draft.status.start = None

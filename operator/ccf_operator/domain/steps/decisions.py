@@ -1,7 +1,8 @@
-"""Steps that apply the decisions of administrators, and gather the facts that they need for the next one.
+"""Steps that apply the CCFRecoveryDecisions of administrators, and report what the next decision must settle.
 
-A decision and all its changes are written to the status before it has any effect and before it is answered. After a
-crash, it is therefore neither applied twice nor forgotten. If it is withdrawn later, it gets a new answer.
+The operator answers a decision by writing the outcome to the status of the CCFRecoveryDecision. Before it answers or
+acts, it records the decision and all its changes in the status of the CCFNetwork. After a crash, a decision is
+therefore neither applied twice nor forgotten. If the operator withdraws a decision later, it writes a new answer.
 """
 
 from __future__ import annotations
@@ -32,9 +33,10 @@ from ccf_operator.domain.steps.summary import write_summary
 
 
 def apply_decisions(draft: Draft) -> None:
-    """Apply or refuse each new decision, oldest first, and answer each decision whose answer is not current.
+    """Apply or refuse each new decision, oldest first, and write each outcome that a decision does not show yet.
 
-    A decision that has an answer but no record is old, or belongs to an earlier network with the same name.
+    Skip a decision that already shows an outcome but is not in `status.decisions`. Such a decision is old, or belongs
+    to an earlier network with the same name.
     """
     known = {record.uid: record for record in draft.status.decisions}
     for decision in draft.observation.decisions:
@@ -79,7 +81,8 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             if opening is not None:
                 attempt_lifecycle.record_prior_network(draft, opening)
             attempt_lifecycle.abandon_attempt(draft, why)
-            # The administrator has seen which nodes are alive, so evidence about Kubernetes nodes counts again.
+            # The administrator has seen which nodes are alive. Forget the earlier signs of life, so that a deleted or
+            # out-of-service Kubernetes node counts as proof of termination again.
             for node in status.nodes:
                 node.alive_evidence = None
             status.paused = paused
@@ -105,7 +108,8 @@ def scan_orphaned_volumes(draft: Draft) -> None:
 
 def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
     """Report that the status is outdated, and what an administrator must decide."""
-    # The running nodes know more than the status. The operator must reach them, even if it moved to another namespace.
+    # The operator needs the running nodes' answers to rebuild the status. The NetworkPolicy must therefore admit the
+    # operator, even if the operator has moved to another namespace.
     if not draft.observation.namespace_terminating:
         draft.add(wanted_network_policy(draft.status.nodes))
     write_summary(draft, Facts(draft, deletion, is_status_outdated=True))

@@ -41,7 +41,7 @@ def plan_first_node(draft: Draft) -> None:
 
 
 def retry_first_node(draft: Draft) -> None:
-    """Replace a first node that created no service, if its inputs have changed or it never starts."""
+    """Replace a first node that created no service, if its inputs have changed or its pod does not start."""
     last = first_node.replaceable_first_node(draft)
     if last is None:
         return

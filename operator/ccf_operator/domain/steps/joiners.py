@@ -24,7 +24,10 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 def plan_joiners(draft: Draft, wanted: WantedJoiners) -> None:
-    """Add the wanted joiners one at a time, because each takes a name and a volume."""
+    """Add the wanted joiners to the status.
+
+    They are added one at a time, because the name and the volume of each joiner depend on those already taken.
+    """
     for _ in range(wanted.count):
         if (joiner := next_joiner(draft, wanted)) is None:
             return
@@ -34,9 +37,10 @@ def plan_joiners(draft: Draft, wanted: WantedJoiners) -> None:
 
 
 def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecord) -> None:
-    """Record since when a joiner has been unknown to the primary.
+    """Record since when the primary has not known a joiner, and explain that in the node's note.
 
-    An unresponsive joiner proves nothing, and neither does a service without an agreed primary.
+    Either the node's join was rolled back, or its join request has not reached the primary. Both findings need an
+    answer from the joiner and a primary that a majority agrees on.
     """
     if has_joined_in_vain(draft, observed, record):
         record.rolled_back_since = record.rolled_back_since or draft.now
@@ -64,7 +68,11 @@ def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None
 
 
 def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: ServiceView, trusted: Set[str]) -> None:
-    """Stop the joiners that are not worth waiting for. See `judge_joiner` for the arguments."""
+    """Mark the joiners that have failed or are not expected to join to be stopped, and record the failures.
+
+    `observed` is the service that they join, and `trusted` holds the node IDs in its configurations. `judge_joiner`
+    classifies each joiner.
+    """
     for record in joiners:
         state, why = judge_joiner(draft, record, observed, trusted)
         what = CONSEQUENCES[state]
@@ -99,7 +107,11 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
 
 
 def _set_volume_aside(volume: VolumeRecord, record: NodeRecord) -> None:
-    """Stop using a volume that cannot be scheduled or attached. Any other failure to start gets one retry."""
+    """Count a node's failure to start on a volume, and exclude the volume from new nodes if necessary.
+
+    The volume is excluded immediately if the pod could not be scheduled or the volume could not be attached. For any
+    other cause, it is excluded after the second failure.
+    """
     volume.unstarted += 1
     if volume.unstarted > 1 or record.state in (PodState.UNSCHEDULED, PodState.ATTACHING):
         volume.set_aside = f"Node {record.name} could not start on this volume."

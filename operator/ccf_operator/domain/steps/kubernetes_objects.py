@@ -44,7 +44,11 @@ from ccf_operator.domain.steps.nodes import NodesOutcome
 
 
 def update_announcements(draft: Draft, service: ServiceView) -> None:
-    """Record the certificates for clients to trust, the token that starts a recovery, and the code to allow."""
+    """Update the status fields that clients, administrators and members act on.
+
+    These are the previous service certificate that clients should still trust, the token that starts a recovery, and
+    the attested code that the members must allow before refused nodes can join.
+    """
     status = draft.status
     status.service.previous_certificate = previous_certificate(status.service, service)
     status.service.overlap_ended = is_overlap_over(status.service, draft.spec.service_identity, draft.now)
@@ -53,7 +57,10 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
 
 
 def ensure_pods(draft: Draft) -> None:
-    """Request the pods that the records need, and stop the joiners whose pods cannot be created."""
+    """Request the node pods and helper pods that the status calls for.
+
+    Also stop each joiner whose pod can no longer be created because the spec has changed since it was planned.
+    """
     draft.add(*missing_owner_references(draft.observation))
     if not draft.observation.namespace_terminating:
         draft.add(*restore_changes(draft))
@@ -78,7 +85,7 @@ def ensure_other_objects(draft: Draft) -> None:
 
 
 def drop_unneeded_records(draft: Draft, service: ServiceView, outcome: NodesOutcome) -> None:
-    """Keep only the records of nodes that something still needs."""
+    """Remove the records of terminated nodes from the status once their pods are gone and no rule needs them."""
     draft.status.nodes = needed_records(draft, led=(outcome.recovering or service).primary is not None)
 
 

@@ -29,7 +29,7 @@ from ccf_operator.domain.pending_events import Event
 
 
 def update_pod(draft: Draft, record: NodeRecord) -> None:
-    """Record a node's pod and Kubernetes node. This also clears the note, which later steps fill again."""
+    """Record a node's pod and Kubernetes node. Also reset `record.note`, which later steps set again if it applies."""
     pod = draft.pod(record)
     record.note = None
     if pod is None:
@@ -79,7 +79,11 @@ def update_state(draft: Draft, record: NodeRecord) -> None:
 
 
 def _update_termination(draft: Draft, record: NodeRecord) -> None:
-    """Record the proof that a node has terminated. Its own answer overrides evidence about its Kubernetes node."""
+    """Record the proof that a node has terminated, or revoke a proof that turns out to be wrong.
+
+    Some proofs rest only on a declaration that the Kubernetes node is out of service or deleted. Such a proof does not
+    count if the CCF node still responds.
+    """
     observation, pod = draft.observation, draft.pod(record)
     answers = observation.answers.get(record.name)
     responds = answers is not None and answers.reached and pod is not None
@@ -103,7 +107,7 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     ended = prove_node_termination(record, pod, observation.machines, draft.now, observation.watched_since)
     is_indirect = ended is not None and ended.evidence in MACHINE_EVIDENCE
     if not is_indirect:
-        record.alive_evidence = None  # The next evidence about its Kubernetes node counts again.
+        record.alive_evidence = None  # If its Kubernetes node is declared lost later, that counts as proof again.
     elif record.alive_evidence is not None:
         record.note = record.alive_evidence
         return

@@ -62,7 +62,8 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
 def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:
     """Gracefully stop a service that an administrator wants to recover. Its nodes first lose their client traffic.
 
-    No node stops in the reconcile that first sees the decision, or if the recovery might no longer work.
+    The nodes stop only in a later reconcile, after the request is stored in the status and the traffic is removed. If a
+    check at that point shows that the recovery might fail, the operator withdraws the request and stops no node.
     """
     for record in draft.status.service_nodes():
         record.serving = False

@@ -18,7 +18,7 @@ from ccf_operator.domain.steps import corrections, node_records
 
 
 def publish_pending_events(draft: Draft) -> None:
-    """Request again the events of earlier reconciles that are not known to be published."""
+    """Request the publication of the events from earlier reconciles that are not known to be published yet."""
     status = draft.status
     status.pending_events = still_pending(status.pending_events, draft.observation.published, draft.now)
     draft.add(*(publication(event) for event in status.pending_events))
@@ -57,7 +57,8 @@ def update_records(draft: Draft) -> None:
         if used is not None and record.machine is not None and record.ended is None:
             used.machine = record.machine.name
         node_records.update_identity(draft, record)
-    # Node IDs come before terminations: a node that is part of a service has run, whatever its pod shows.
+    # Record node IDs before terminations. A node that has an ID in a service has run, so it must not be recorded as
+    # never started, whatever its pod shows.
     for record, node_id in unreached_ids(draft):
         record.node_id = node_id
     for record in status.nodes:

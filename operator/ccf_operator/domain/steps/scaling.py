@@ -96,7 +96,11 @@ def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> Membersh
 
 
 def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> None:
-    """Stop the nodes that CCF lists as removable, then delete their rows. Some may have no record any more."""
+    """Stop the retired nodes that CCF lists as removable, and delete them from CCF's node table once they terminate.
+
+    `leader` holds the answers of the primary, and `target` is its record. A removable node that has no record in the
+    status is deleted from the table immediately.
+    """
     for node in sorted(leader.removable):
         record = draft.status.by_node_id(node)
         if record is None or record.ended is not None:

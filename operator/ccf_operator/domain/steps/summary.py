@@ -26,7 +26,10 @@ from ccf_operator.model import labels
 
 
 def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, deletion: Deletion | None) -> None:
-    """Update the phase, reason and next step. They keep their last values while there is no new information."""
+    """Update the phase, the reason and the next step.
+
+    They keep their last values during a short absence of the primary, so that an election does not change them.
+    """
     if keeps_last_phase(draft.status):
         _withdraw_node_change(draft)
         return
@@ -35,9 +38,10 @@ def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, de
 
 
 def _withdraw_node_change(draft: Draft) -> None:
-    """Stop asking the members to trust or remove nodes.
+    """Remove any request to the members to trust or remove nodes, or to vote on a proposal, from the status.
 
-    The request counted on a primary that may have died. Without that node, the change could leave no quorum.
+    The operator made the request while the service had a primary, and that node may have failed since. Without that
+    node, the requested change could leave the service without a quorum.
     """
     status = draft.status
     asked = status.required_action

@@ -60,7 +60,8 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
 def _is_kubernetes_node_lost(view: BackupView) -> bool:
     """Return whether the copier's Kubernetes node is lost.
 
-    The pod has the nodes' tolerations and may never be evicted.
+    The copier pod may not show the loss itself. It has the same tolerations as the CCF nodes, so Kubernetes may never
+    evict it.
     """
     node = view.network.node(view.status.node or "") if view.network is not None else None
     return node is not None and node.ended is not None and node.ended.evidence in MACHINE_EVIDENCE

@@ -25,8 +25,8 @@ class EarlierBackup:
 def trusted_manifest(wanted: CCFBackupSpec, earlier: Iterable[EarlierBackup]) -> str | None:
     """Return the manifest digest of the newest verified backup to the same destination.
 
-    Return None if any backup of the network was found damaged since that backup was created, because the two may share
-    the damaged file.
+    Return None if there is no such backup. Also return None if any backup of the network was found damaged after the
+    chosen one was created, because the two may share the damaged file.
     """
     of_network = [
         (one, reason_of(one.status, BackupCondition.VERIFIED)) for one in earlier if one.spec.network == wanted.network

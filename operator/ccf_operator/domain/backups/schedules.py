@@ -59,7 +59,8 @@ class SchedulePlan:
 def last_due(schedule: str, since: datetime, now: datetime) -> datetime | None:
     """Return the latest scheduled time after `since` and up to `now`. Raises ValueError if the schedule is invalid.
 
-    If several times were missed, only this one gets a catch-up backup.
+    Return None if no scheduled time lies in that range. If several times were missed, only the latest gets a catch-up
+    backup.
     """
     found = next(_times(schedule, now + timedelta(seconds=1), reverse=True), None)
     return found if found is not None and found > since else None

@@ -75,9 +75,9 @@ def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord
 def recovery_seqno(network: NetworkStatus) -> int | None:
     """Return the first seqno of the most recently recovered service, or None if there was no recovery.
 
-    CCF closes that chunk when the service opens (CCF facts §5, §8.2), but the other nodes close it later than the
-    primary. A copier must wait for it. Otherwise, a backup right after a recovery would contain only the previous
-    service.
+    A copier must wait until the ledger chunk with this seqno is closed on the volume that it copies. CCF closes that
+    chunk when the service opens (CCF facts §5, §8.2), but the other nodes close it later than the primary. Without the
+    wait, a backup right after a recovery would contain only the previous service.
     """
     service = network.service
     return service.create_tx_id.seqno if service.recovery_count and service.create_tx_id is not None else None

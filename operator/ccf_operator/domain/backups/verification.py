@@ -16,7 +16,11 @@ from ccf_operator.model import names
 
 
 def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
-    """Return whether a verification is running or must start now, for a new `request` or a new VolumeSnapshot."""
+    """Return whether a completed backup is being verified, or must be verified now regardless of the interval.
+
+    It must be verified now if `request`, the value of the annotation that requests a verification, is new. A
+    VolumeSnapshot backup that was never verified must be too, unless the spec turns verification off.
+    """
     last = status.verification
     unverified = status.snapshot_source is not None and spec.verify is not Verification.NONE and not last.attempts
     return status.completed_at is not None and (
@@ -79,8 +83,9 @@ def _is_postponed(view: BackupView) -> bool:
 def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
     """Return the damage that the verifier found, or how its report differs from the status.
 
-    Manifests are not signed, so a truncated or replaced backup can be consistent in itself. Only the status reveals
-    that.
+    Return None if the backup is intact. Manifests are not signed, so a truncated or replaced backup can still pass the
+    verifier's own checks. Only the comparison with what the status recorded at the time of the backup reveals such a
+    change.
     """
     if not report.verified:
         return report.problem or ""

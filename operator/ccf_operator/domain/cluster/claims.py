@@ -29,14 +29,17 @@ def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVo
 
 
 def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
-    """Return since when a volume's PVC is being deleted while its PersistentVolume is set to outlive it."""
+    """Return when the operator first saw that a volume's PVC is terminating and its PersistentVolume is retained.
+
+    Return None if the PVC is not terminating, or if the PersistentVolume would be deleted with it.
+    """
     claim = context.claim(volume.name)
     stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context.observation, volume))
     return (volume.retained_since or context.now) if stays else None
 
 
 def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Recreate the deleted PVCs whose PersistentVolumes still exist."""
+    """Yield the effects that recreate the deleted PVCs whose PersistentVolumes still exist and hold a ledger."""
     if context.observation.namespace_terminating:
         return
     for volume in context.status.volumes:
@@ -57,7 +60,10 @@ def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def claim_scanners(context: ReadOnlyContext) -> dict[str, ScanVolume | None]:
-    """Return the scanners of recreated PVCs by name, each with its effect if the scanner may be created now."""
+    """Return the scanner pods that verify recreated PVCs, keyed by pod name.
+
+    Each value is the effect that creates the pod, or None if the pod may not be created yet.
+    """
     may_create = context.status.outdated is None and not context.observation.namespace_terminating
     scanners = {}
     for volume, claim in claims_put_back(context.status, context.observation.claims):

@@ -81,7 +81,10 @@ def deletion_events(before: ReportedDeletion | None, deletion: Deletion | None) 
 
 
 def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str]) -> Deletion | None:
-    """Return the deletion that makes all of these volumes unreadable, unless they are missing and have no remedy."""
+    """Return the deletion that a recovery must wait for because none of these volumes can be read, or None.
+
+    The result is also None if the volumes are missing and there is no remedy, because waiting would not help.
+    """
     deletion = _combined_deletion(context, (*_VOLUME_CHECKS, _recreated_claims_unbound))
     if deletion is None or any(can_be_read(context, volume) for volume in volumes):
         return None
@@ -89,9 +92,10 @@ def deletion_blocking_recovery(context: ReadOnlyContext, volumes: Iterable[str])
 
 
 def in_the_way(context: ReadOnlyContext) -> list[str]:
-    """Return the pods that must be deleted before their PVCs can be recreated.
+    """Return the names of the node pods that keep terminating PVCs from disappearing and being recreated.
 
-    The list is empty while a volume without a live node may still become usable.
+    Deleting those pods stops their nodes. The list is therefore empty while another volume, which no live node uses,
+    may still become usable.
     """
     used = {record.volume for record in context.status.live_nodes()}
     if any(
@@ -221,7 +225,10 @@ def _claims_replaced(context: ReadOnlyContext, volumes: list[VolumeRecord]) -> D
 
 
 def _recreated_claims_unbound(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
-    """Report recreated PVCs that cannot bind and that a lost, outdated or edited status does not track."""
+    """Report recreated PVCs that cannot bind because their PersistentVolume still refers to the deleted PVC.
+
+    This covers the PVCs that `_claims_replaced` cannot recognize, because the status was lost, outdated or edited.
+    """
     waiting = []
     for name, claim in sorted(context.observation.claims.items()):
         record = context.status.volume(name)
@@ -269,7 +276,11 @@ def _replace_nodes(status: NetworkStatus, lost: Set[str]) -> str:
 
 
 def _machines_terminating(context: ReadOnlyContext, _: list[VolumeRecord]) -> Deletion | None:
-    """Report CCF nodes on terminating Node objects. The finalizer's controller will stop the pods and then the host."""
+    """Report the CCF nodes that run on Kubernetes nodes whose Node object is being deleted.
+
+    A finalizer holds such a Node object, and the controller that owns the finalizer will stop the pods and then the
+    host.
+    """
     on: dict[str, list[str]] = {}
     for record in context.status.live_nodes() if not context.observation.deleting else ():
         pod = context.pod(record)

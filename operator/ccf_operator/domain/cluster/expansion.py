@@ -53,9 +53,9 @@ def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
 
 
 def grown_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Yield the volumes that have reached the size in the spec.
+    """Yield the volumes whose capacity has reached the size in the spec.
 
-    A node that ran out of disk space can be retried there.
+    The caller records that they match the storage spec, so that a joiner can retry a volume that ran out of disk space.
     """
     wanted = to_bytes(context.spec.storage.size)
     if wanted is None or not _may_expand(context):
@@ -70,8 +70,8 @@ def grown_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
 def is_of_another_class(context: ReadOnlyContext, volume: str) -> bool:
     """Return whether a volume's storage class differs from the one in the spec.
 
-    A volume that was created or adopted while the spec already named this class does not count. If a webhook changes
-    the class, a replacement volume would differ too.
+    A volume that was created or adopted while the spec already named the current class does not count. An admission
+    webhook may have changed its class, and a replacement volume would then differ too.
     """
     wanted, claim, known = context.spec.storage.storage_class_name, context.claim(volume), context.status.volume(volume)
     if wanted is None or claim is None or known is None or claim.storage_class in (None, wanted):
@@ -94,10 +94,11 @@ def _too_small(context: ReadOnlyContext) -> Iterator[ClaimView]:
 
 
 def _is_left_behind(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Return whether a volume is kept only for its ledger. Its node may have been replaced because it cannot expand.
+    """Return whether a volume is kept only for its ledger and will get no new node, so that it need not be expanded.
 
-    This never applies during a recovery, which may need space on any volume. It also does not apply to a volume on
-    which nodes failed to start, because the operator retries that volume.
+    Its node may have been replaced precisely because the volume cannot expand. This never applies during a recovery,
+    which may need space on any volume. It also does not apply to a volume that was set aside because nodes failed to
+    start on it, because the operator retries that volume.
     """
     if context.status.attempt is not None or any(
         record.volume == volume.name for record in context.status.live_nodes()

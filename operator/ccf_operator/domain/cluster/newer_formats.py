@@ -67,7 +67,11 @@ def _scanned_layout(observation: Observation, claim: ClaimView) -> str | None:
 
 
 def updated_newer_layout(context: ReadOnlyContext, volume: VolumeRecord) -> int | None:
-    """Return the layout version that the volume's latest node refused. A node that stages the volume clears it."""
+    """Return the volume's layout version if it is too new for this operator release, or else None.
+
+    The version comes from the `stage` container of the volume's latest node. If that container succeeded, the result is
+    None. If it has reported nothing, the recorded value stays.
+    """
     for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
         ended = pod.stage.terminated if pod is not None else None

@@ -12,9 +12,10 @@ from datetime import timedelta
 from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView, scanner_name
 
 PROPAGATION = timedelta(seconds=5)
-"""How long the reclaim policy must have been Retain.
+"""How long the operator must have seen the reclaim policy Retain before it releases the last pod of a terminating PVC.
 
-The controller that deletes volumes works from a cache, which may see the change later than the operator does.
+The Kubernetes controller that deletes volumes works from a cache, which may see the policy later than the operator
+does.
 """
 
 RETAIN = "Retain"
@@ -42,9 +43,9 @@ def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
 
 
 def hinders_recreation(observation: Observation, pod: PodView) -> bool:
-    """Return whether a pod blocks the deletion of a PVC whose volume is retained.
+    """Return whether a pod keeps a terminating PVC from disappearing although its PersistentVolume is retained.
 
-    Only a removed PVC can be recreated.
+    Such a pod should be removed, because the operator can recreate the PVC only after the old one is gone.
     """
     claim = _claim_of(observation, pod)
     return claim is not None and claim.deleting and claim_held_by(observation, pod) is None

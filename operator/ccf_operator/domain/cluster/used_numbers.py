@@ -17,7 +17,8 @@ GAP = 100
 def counters_above_records(context: ReadOnlyContext) -> Counters:
     """Return the counters, raised above every number in the status records.
 
-    A counter that is too low was edited. Other numbers may have been used too, so it skips `GAP` numbers.
+    A counter can be too low only if someone edited the status. Other numbers may then have been used without a record,
+    so the counter is set `GAP` above the highest recorded number.
     """
     status, counters, observation = context.status, context.status.counters, context.observation
     nodes = (names.node_counter(record.name, observation.name, observation.uid) for record in status.nodes)

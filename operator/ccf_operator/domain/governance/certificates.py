@@ -119,9 +119,10 @@ def describe_renewal_delays(status: NetworkStatus) -> str:
 
 
 def renewals(context: ReadOnlyContext) -> tuple[Action, ...]:
-    """Return the actions that renew the certificates that members should renew now.
+    """Return the governance actions that renew the certificates that are due for renewal by the members.
 
-    The actions stay the same for a whole day, unless the validity period is two days or less.
+    The start date in the actions changes only once a day, so members who propose on the same day get identical actions.
+    If the validity period is two days or less, it changes every hour.
     """
     return _actions(context.observation, expiring_certificates(context))
 

@@ -28,7 +28,7 @@ THE_OPERATOR = "the operator"
 SHOWN = 10
 """The most open proposals that the status lists. Any member can create an unlimited number of them."""
 _HOLD_REASONS = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
-"""The reasons of an attempt for which members should wait, even if they were already asked to act."""
+"""The reasons of a recovery attempt during which members should not act, even if they were already asked to."""
 MAX_ACTION_LENGTH = 300
 """The maximum number of characters in the description of an action."""
 
@@ -45,8 +45,8 @@ def are_members_awaited(status: NetworkStatus, awaits: AwaitedStep | None) -> bo
 def governance_target(observation: Observation) -> NodeRecord | None:
     """Return the node to query about members and proposals, which is the agreed primary in this reconcile.
 
-    Return None if there is no primary or no decision needs the response. The response becomes part of the observation,
-    so this function still sees the status from the previous reconcile.
+    Return None if there is no primary or no decision needs the response. This function runs while the observation is
+    still being collected, so it sees the status from the previous reconcile.
     """
     context = ReadOnlyContext(observation, observation.status)
     observed = _service_with_members(context)
@@ -101,8 +101,8 @@ def updated_governance(
 def fits(state: GovernanceState, service: ServiceView) -> bool:
     """Return whether `state` is complete and matches the service's status in this reconcile.
 
-    A proposal that was just accepted is no longer open. Without this check, the status could report that no proposal
-    was made.
+    The service and its proposals are read at slightly different times, and a proposal that was accepted in between is
+    no longer listed as open. Without this check, the status could report that no proposal was made.
     """
     network = service.leader.network if service.leader is not None else None
     return not state.problem and network is not None and state.service_status == network.service_status

@@ -161,7 +161,12 @@ def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | 
 def _awaited(
     status: NetworkStatus, state: GovernanceState, due: _WantedProposal, member: MemberState, now: datetime
 ) -> AwaitedProposal | None:
-    """Return the open proposal, from any member, for the wanted change. Otherwise return our own for a part of it."""
+    """Return the open proposal that the members should vote on, or None.
+
+    A proposal from any member with exactly the wanted actions is preferred. Otherwise it is the operator member's own
+    proposal, if that is still valid. The result is None during a recovery, and if the proposal would trust a joiner
+    that should not be trusted now.
+    """
     if status.attempt is not None:
         return None
     exact = (one for one in state.proposals if _matches_exactly(one, due, now))
@@ -214,10 +219,11 @@ def _normalized_actions(actions: Sequence[Action], now: datetime) -> set[str]:
 
 
 def _normalized(action: Action, now: datetime) -> str:
-    """Return a string that is equal for two actions if the operator could have proposed either one.
+    """Return a string for comparing actions, which ignores harmless differences in `valid_from`.
 
-    `valid_from` is ignored unless it is in the future or long past. The operator never proposes such a time, because
-    the certificate would not be valid.
+    That argument depends on when the action was proposed, so any recent time counts as the same. A time in the future
+    or long past gives a different string. The operator never proposes such a time, because the certificate would not be
+    valid.
     """
     args = action.get("args")
     if action.get("name") not in {ActionName.TRANSITION_NODE_TO_TRUSTED, *RENEWALS} or not isinstance(args, dict):
@@ -229,9 +235,10 @@ def _normalized(action: Action, now: datetime) -> str:
 
 
 def _is_outdated(proposal: ProposalState, due: _WantedProposal, now: datetime) -> bool:
-    """Return whether the proposal should be withdrawn because it has an action that is no longer valid or lacks one.
+    """Return whether the operator member should withdraw one of its open proposals.
 
-    A proposal that only lacks actions is kept if members have already voted on it.
+    It should if the proposal contains an action that is no longer valid. It also should if the proposal lacks a wanted
+    action, unless members have already voted on it.
     """
     wanted = _normalized_actions(due.actions, now)
     still_valid = wanted | _normalized_actions(due.still_valid, now)
@@ -240,10 +247,15 @@ def _is_outdated(proposal: ProposalState, due: _WantedProposal, now: datetime) -
 
 
 def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _WantedProposal | None:
-    """Return the proposal that opens the winner's service, after the members may be asked to open it (rule 10).
+    """Return what the operator member should propose to the recovered service, or None if it should send nothing.
 
-    The operator never proposes to open any other service. It proposes nothing while the quorum loss is in doubt or an
-    administrator must choose. Members then find no proposal of the operator to vote for, whichever tool they use.
+    This is normally the proposal that opens the winner's service, once the members may be asked to open it (rule 10 in
+    `docs/development/recovery-rules.md`). While the service waits for recovery shares, it is any due certificate
+    renewal.
+
+    The operator never proposes to open any other service. While the quorum loss is in doubt or an administrator must
+    choose, the result has no actions, so an open proposal is withdrawn. Members then find no proposal of the operator
+    to vote for, whichever tool they use.
     """
     attempt = context.status.attempt
     if attempt is None or attempt.winner is None or recovering is None or recovering.primary is None:
@@ -270,10 +282,10 @@ def _opening(context: ReadOnlyContext, recovering: ServiceView | None) -> _Wante
 
 
 def _renewals_during_opening(context: ReadOnlyContext, opening: Action) -> tuple[Action, ...]:
-    """Return the renewals to propose alongside the opening.
+    """Return the certificate renewals to propose alongside `opening`, the action that opens the recovered service.
 
-    The opening contains the service certificate. After voting starts, that certificate is not renewed, because the
-    ballots would be wasted.
+    That action contains the service certificate. Once members have voted on it, the service certificate is not renewed,
+    because a new certificate would need a new proposal and their ballots would be wasted.
     """
     state = context.observation.governance
     voted = (action for one in (state.proposals if state is not None else ()) if one.ballots for action in one.actions)

@@ -37,7 +37,11 @@ LEAST = 20
 """The minimum number of transactions between two snapshots. The snapshot proposal itself creates a few."""
 
 MAX_UNPROVEN_SNAPSHOTS = 3
-"""If a volume has this many snapshots without evidence in its ledger, more snapshots would only fill it."""
+"""The number of unproven snapshots on the primary's volume at which the operator stops triggering more for an upgrade.
+
+A snapshot is unproven while the committed ledger files do not contain its digest. More of them would only fill the
+volume.
+"""
 
 GROWTH_PROPOSAL_LIFETIME = timedelta(minutes=1)
 """How long a snapshot proposal for ledger growth stays open. No user requested it, so it does not wait for votes."""
@@ -57,7 +61,7 @@ def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
 
 
 def _awaited_seqnos(observation: Observation) -> list[int]:
-    """Return the seqnos that copier pods need in a closed chunk."""
+    """Return the seqnos that backup copier pods wait for, because they can copy only closed ledger chunks."""
     copiers = own_pods(observation, Kind.COPIER)
     awaited = (pod.labels.get(AWAITED_SEQNO, "") for pod in copiers if not pod.deleting)
     return [int(seqno) for seqno in awaited if seqno.isdecimal()]
@@ -119,11 +123,11 @@ def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | Non
 
 
 def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Return whether transactions are so large that `txCount` would leave a joiner too many bytes to replay.
+    """Return whether a snapshot is due because the ledger has grown by many bytes in fewer than `txCount` transactions.
 
-    The sizes come from scrubbing. `last` is the last snapshot that the operator triggered. The size of the next one is
-    unknown, because the state may have grown as much as the ledger. The operator therefore triggers only a few between
-    two scrubs, and none that could fill a volume.
+    Without it, a joiner would have too many bytes to replay. The sizes come from scrubbing. `last` is the last snapshot
+    that the operator triggered. The size of the next one is unknown, because the state may have grown as much as the
+    ledger. The operator therefore triggers only a few between two scrubs, and none that could fill a volume.
     """
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
     checks = [it for record in context.status.live_nodes() if (it := present_check(context.status, record)) is not None]
@@ -141,19 +145,21 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
 
 
 def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Return whether a rollout still needs its one snapshot.
+    """Return whether a rollout would benefit from a snapshot, and none was triggered since the rollout started.
 
-    Each new node replays the entries after its snapshot while it already counts toward the quorum.
+    A recent snapshot matters because each new node replays the entries after its snapshot while it already counts
+    toward the quorum.
     """
     rollout = context.status.rollout
     return rollout is not None and _helps_rollout(context) and (last is None or last.at < rollout.started_at)
 
 
 def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
-    """Return whether an upgrade is still waiting although the primary's volume was scrubbed after the last snapshot.
+    """Return whether a major CCF version upgrade needs another snapshot, because the `last` one did not help.
 
-    Either that proposal was dropped, or the snapshot's digest is in the open chunk. In an idle network, only another
-    snapshot closes that chunk.
+    That is the case if the upgrade still waits although the primary's volume was scrubbed after that snapshot. Either
+    its proposal was dropped, or its digest is still in the open ledger chunk. In an idle network, only another snapshot
+    closes that chunk.
     """
     leader = context.status.node(primary)
     check = present_check(context.status, leader) if leader is not None else None

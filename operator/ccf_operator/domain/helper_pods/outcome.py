@@ -50,7 +50,7 @@ class Outcome:
     exit: Terminated | None = None
     """Set if the container exited. Its message contains the pod's report."""
     deadline: datetime | None = None
-    """The deadline that applies to the pod as it is now."""
+    """The time after which the pod fails if it stays in its current state, or None if there is no limit."""
 
     @property
     def is_over(self) -> bool:

@@ -60,7 +60,10 @@ class Policy:
     run_deadline: timedelta | None = None
     """How long the container may run, in addition to the start deadline and the time to read the ledger."""
     fails_when_deleted: bool = False
-    """Whether a deletion is a failure. On an unreachable Kubernetes node, a deleted pod never terminates."""
+    """Whether the pod counts as failed as soon as it is being deleted.
+
+    This avoids waiting for a deleted pod on an unreachable Kubernetes node, where it never terminates.
+    """
     retry_after: timedelta | FromSpec | None = None
     """How long a pod that finished without a result stays before it is replaced. With None, the lifecycle does not
     replace it: the feature records the outcome in the status and stops wanting the pod."""

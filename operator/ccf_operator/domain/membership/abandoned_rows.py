@@ -32,7 +32,10 @@ def rows_for_members(abandoned: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _has_terminated(status: NetworkStatus, network: str, uid: str, name: str) -> bool:
-    """A node's record is dropped only after the node has terminated, so a used name without a record counts too."""
+    """Return whether the node with this name was created by this network and is known to have terminated.
+
+    A node's record is dropped only after the node has terminated, so a name that was used but has no record counts too.
+    """
     if (record := status.node(name)) is not None:
         return record.ended is not None
     number = names.node_counter(name, network, uid)

@@ -1,8 +1,8 @@
 """This module manages backfill: a joiner on a new volume starts from a snapshot and gets the older ledger afterward.
 
-The joiner therefore counts toward the quorum equally soon for any ledger size. Until the backfill is complete, the
-volume cannot be used for a recovery and the node cannot prove transactions (CCF facts §14.3), so it receives no client
-traffic.
+The time until the joiner counts toward the quorum therefore does not depend on the size of the ledger. Until the
+backfill is complete, the volume cannot be used for a recovery and the node cannot produce receipts for older
+transactions (CCF facts §14.3), so it receives no client traffic.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import names
 
 MIN_COMPLETE_NODES = 2
-"""How many other nodes must have the complete ledger. The joiner may replace one, and the other is then its source."""
+"""How many other nodes must have the complete ledger before a joiner may be backfilled.
+
+The joiner may replace one of them, so a second one must remain to send the ledger.
+"""
 
 
 def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -85,7 +88,10 @@ def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]
 
 
 def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Run a backfill pod alongside each node whose volume is incomplete, unless a recovery needs the disks."""
+    """Yield the effects that run a backfill pod alongside each running node whose volume lacks the older ledger.
+
+    No backfill pod runs during a recovery, which needs the disks.
+    """
     wanted = []
     for record in context.status.live_nodes():
         if (known := record.backfill) is not None and _can_be_filled(context, record):
@@ -96,7 +102,10 @@ def backfill_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def receiving_pod(observation: Observation, record: NodeRecord) -> PodView | None:
-    """Return a node's backfill pod, unless it is being deleted. The exit status of a deleted pod is meaningless."""
+    """Return a node's backfill pod, or None if it has none or the pod is being deleted.
+
+    The exit status of a deleted pod reflects the deletion, not the result of the backfill.
+    """
     if record.backfill is None:
         return None
     pod = own_pod(observation, Kind.BACKFILL, names.backfill(record.name, record.backfill.failures))

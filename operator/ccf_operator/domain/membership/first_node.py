@@ -44,7 +44,11 @@ def identified_service(context: ReadOnlyContext) -> ServiceStatus:
 
 
 def may_have_served(first: NodeRecord) -> bool:
-    """Return whether a first node may have run until it was stopped externally. One that failed created no service."""
+    """Return whether a terminated first node may have created a service that clients could use.
+
+    It may have if it ran until something stopped it, or if it may have run unobserved. A node whose CCF process exited
+    with its own error counts as having created no service.
+    """
     if first.ended is None:
         return False
     if first.ended.evidence is TerminationEvidence.NEVER_STARTED:
@@ -53,7 +57,7 @@ def may_have_served(first: NodeRecord) -> bool:
 
 
 def replaceable_first_node(context: ReadOnlyContext) -> NodeRecord | None:
-    """Return the last first node if it has created no service and another one is allowed to start.
+    """Return the latest first node if it created no service and another first node may start, or else None.
 
     A node that may have served is never replaced. The members may have opened its service, and clients may have used
     it, while the operator was down.
@@ -68,9 +72,10 @@ def replaceable_first_node(context: ReadOnlyContext) -> NodeRecord | None:
 
 
 def will_free_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
-    """Return whether the next first node should wait for this one's volume.
+    """Return whether the next first node should wait until this one has terminated, and then reuse its volume.
 
-    Deleting an unscheduled pod immediately proves that its node has terminated.
+    It should if this node's pod is still unscheduled. The wait is short, because deleting an unscheduled pod
+    immediately proves that its node has terminated.
     """
     return first.ended is None and first.state is PodState.UNSCHEDULED and not _has_lost_its_volume(context, first)
 
@@ -82,7 +87,11 @@ def is_corrected(context: ReadOnlyContext, first: NodeRecord) -> bool:
 
 
 def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
-    """Return whether a first node can never start or has missed its deadline. Each retry waits longer than the last."""
+    """Return whether the operator should stop waiting for a first node that has not started, and replace it.
+
+    It should if the node has lost its volume or missed its start deadline. A node that terminated without starting is
+    replaced after a backoff, which grows with each retry.
+    """
     if first.ended is not None:
         wait = NODE_BACKOFF.delay(first.tries + 1)
         return is_tried_again(first) and context.now - first.ended.at >= wait

@@ -48,12 +48,15 @@ def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
 
 
 def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Return the volumes that a joiner can use, best first, without those that are set aside or too full.
+    """Return the existing volumes that a joiner can use, best first.
 
-    Volumes on Kubernetes nodes without another CCF node come first. Volumes last used on a cordoned Kubernetes node are
-    left out. Volumes that ran out of space come last and are retried in turn, unless the storage spec has changed
-    since. A volume of another storage class is accepted while a node is missing, because the replacement must not wait
-    for a class that may not work.
+    These volumes are left out: those that are too full, those last used on a cordoned Kubernetes node, and those that
+    are set aside, which means marked as unsuitable for joiners. A volume of another storage class than the spec's is
+    included only during a recovery or while a node is missing, because the replacement must not wait for a class that
+    may not work.
+
+    Volumes on Kubernetes nodes without another CCF node come first. Volumes that ran out of space come last and are
+    retried in turn. The volume that ran out of space most recently is left out if the storage spec has changed since.
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
@@ -186,7 +189,7 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
 
 
 def _blank_volume(context: ReadOnlyContext) -> VolumeRecord | None:
-    """Return a planned volume that must still be empty and that matches the current storage spec."""
+    """Return an unused volume whose PVC was never bound and that matches the current storage spec, or None."""
     held = {record.volume for record in context.status.live_nodes()}
     wanted = storage_digest(context.spec)
     return next(
@@ -201,9 +204,10 @@ def _blank_volume(context: ReadOnlyContext) -> VolumeRecord | None:
 
 
 def _volume_to_retry(context: ReadOnlyContext) -> VolumeRecord | None:
-    """Return a set-aside volume to retry, once nodes have failed to start on `spec.nodes` volumes.
+    """Return a volume to try again although nodes failed to start on it, or None if a new volume should be created.
 
-    The volumes may not be the cause. Without this limit, every attempt would leave another PVC behind.
+    Volumes are retried once `spec.nodes` of them have been set aside for that reason. The volumes may not be the cause,
+    and without this limit every failed joiner would leave another PVC behind.
     """
     set_aside = [volume for volume in unused_volumes(context) if volume.set_aside is not None and volume.unstarted > 0]
     if len(set_aside) < context.spec.nodes:

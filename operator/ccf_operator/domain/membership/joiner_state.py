@@ -40,10 +40,10 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 ORPHANED_AFTER = timedelta(seconds=30)
-"""How long the join target must have been terminated, and the joiner's configuration active, before the joiner counts
-as orphaned.
+"""How long a trusted joiner may stay Pending after its join target has terminated, before it counts as orphaned.
 
-This is far longer than a response in transit and one reconcile can take.
+The configuration that contains the joiner must have been active for just as long. The time is far longer than one
+reconcile, so a join response that is still in transit cannot cause a false result.
 """
 
 
@@ -111,8 +111,8 @@ class Consequence:
     stop_without_primary: StopReason | None = None
     """The reason to stop the joiner if the service has no primary.
 
-    Members may have trusted it without the operator seeing that. It then counts as a possible voter and can keep a
-    quorum loss from being proven. Whether it has started is all that matters in that case.
+    Members may have trusted the joiner without the operator seeing that. The joiner then counts as a possible voter and
+    can keep a quorum loss from being proven. Only joiners that have not started are stopped in that situation.
     """
 
 
@@ -197,9 +197,9 @@ def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:
 
 
 def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str] | None:
-    """Return the state and the explanation if a joiner can never join, whether or not it has started.
+    """Return the state and the explanation of a joiner that can never join, or None if it still can.
 
-    Otherwise None.
+    This applies whether or not the joiner has started.
     """
     pod, claim, volume = context.pod(record), context.claim(record.volume), context.status.volume(record.volume)
     if context.status.node(record.join_target or "") is None or is_target_gone(context.status, record):

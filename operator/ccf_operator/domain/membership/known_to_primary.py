@@ -1,13 +1,12 @@
-"""This module compares nodes with the primary's view: which follow it, which have caught up, and which it does not
-know.
+"""This module finds the nodes that follow the primary, that have caught up with it, or that it does not know.
 
-An unknown joiner that reports `Pending` has not reached its join target. It retries that one host name indefinitely,
-and only its log shows DNS or connection errors (CCF facts §7.1), so the operator reports it.
+A joiner that the primary does not know and that reports `Pending` has not reached its join target. It retries that one
+host name indefinitely, and only its log shows DNS or connection errors (CCF facts §7.1), so the operator reports it.
 
-An unknown joiner that reports that it has joined was rolled back. A primary that is being partitioned can trust a
-joiner and send it the service's keys. If a new primary is elected without that transaction, the joiner is in no
-configuration and has no row in the node table. It would stay that way permanently, because CCF's `node_state.h` sends
-join requests only while `Pending`.
+A joiner that the primary does not know but that reports that it has joined was rolled back. A primary that is being
+partitioned can trust a joiner and send it the service's keys. If a new primary is elected without that transaction, the
+joiner is in no configuration and has no row in the node table. It would stay that way permanently, because CCF's
+`node_state.h` sends join requests only while `Pending`.
 """
 
 from __future__ import annotations
@@ -88,7 +87,8 @@ def _is_application_open(answers: NodeAnswers, record: NodeRecord, pod: PodView 
 def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
     """Return whether a node has all that the primary has committed.
 
-    Its own state does not show this (CCF facts §8.8).
+    The answer comes from the acknowledgements that the primary, `leader`, has received. The state that the node itself
+    reports does not show whether it has caught up (CCF facts §8.8).
     """
     if record.node_id is None or leader.consensus is None or leader.commit is None:
         return False
@@ -101,8 +101,9 @@ def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
 def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
     """Return whether a node reports that it has joined although an established primary does not know it.
 
-    A primary that has committed in its own view has a majority that never votes for a ledger of an earlier view. A
-    configuration that this primary does not know can therefore never be committed.
+    A primary is established once it has committed a transaction in its own view. A majority of the nodes then never
+    votes for a ledger that ends in an earlier view. A configuration that this primary does not know can therefore never
+    be committed, so the node's join was rolled back.
     """
     leader = observed.leader
     if leader is None or leader.consensus is None or leader.commit is None:
@@ -116,7 +117,11 @@ def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: 
 
 
 def unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> datetime | None:
-    """Return since when a pending joiner has had time to register with the primary but has not done so."""
+    """Return since when a joiner's join request has been overdue, or None if it is not overdue.
+
+    It is overdue if the joiner has run for `STARTS_WITHIN` and reports `Pending`, but the primary's node table has no
+    row for it.
+    """
     is_missing_row = (
         record.stop is None
         and observed.leader is not None

@@ -43,10 +43,14 @@ Below it, the primary can buffer one copy for each of two joiners within the def
 
 
 def least_snapshot(status: NetworkStatus, spec: CCFNetworkSpec) -> int | None:
-    """Return the lowest snapshot seqno that is worth starting from, or None if no sender pod can mount the volumes.
+    """Return the lowest snapshot seqno that is worth starting from, or None if nodes must not start from snapshots.
 
-    For a ledger with few large entries, the snapshot must cover half of the transactions. Joiners with a snapshot start
-    concurrently, and two that copy nearly everything use more of the primary's memory than two that copy in sequence.
+    A node that starts from a snapshot gets the older ledger files from a sender pod. That pod cannot mount a
+    ReadWriteOncePod volume, so the result is None for that access mode.
+
+    The result is normally `spec.snapshots.txCount`. For a large ledger with few transactions, it is lowered to half of
+    the transactions, but no further. Joiners with a snapshot start concurrently, and two that each copy nearly
+    everything use more of the primary's memory than two that copy in sequence.
     """
     mark = status.high_water_mark
     if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
@@ -63,10 +67,12 @@ def least_snapshot_of_candidates(
 ) -> int | None:
     """Return the lowest snapshot seqno that candidates may start from, or None if they must replay the whole ledger.
 
-    A primary that started from a snapshot refuses joiners that start earlier. Each joiner then depends on a sender pod
-    that can read the volume of whichever node is the primary. `checks` shows whether helper pods could last read the
-    volumes that hold the ledger. Snapshots already on those volumes do not help: the primary may have taken a newer
-    one, and a new volume has none.
+    A primary that started from a snapshot refuses joiners that start earlier. Each joiner then depends on a sender pod,
+    which must be able to read the volume of whichever node is the primary. The result is therefore None if `checks`,
+    the last scrub results of the volumes, show that a helper pod could not read one of them.
+
+    Joiners cannot rely on the snapshots that are already on their volumes instead. The primary may have started from a
+    newer one, and a new volume has none.
     """
     could_not_read = any(check is not None and check.problem is not None and not check.without_node for check in checks)
     return None if could_not_read else least_snapshot(status, spec)
@@ -99,7 +105,10 @@ def history_for_joiner(
 
 
 def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
-    """Return whether the winner was chosen before this volume's candidate compared its files, as an approval allows."""
+    """Return whether this volume's candidate has not confirmed that its previously verified files are unchanged.
+
+    A joiner must not rely on such files. An approval can choose the winner before that comparison has finished.
+    """
     candidates = attempt.candidates if attempt is not None else ()
     return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
 
@@ -115,8 +124,8 @@ def _recovered_from(service: ServiceStatus) -> TxID | None:
 def is_known_damaged(volume: VolumeRecord) -> bool:
     """Return whether a scrubber or a copier found damage in a generation of the ledger on this volume.
 
-    A joiner may miss the damage itself. It relies on samples and on a verification checkpoint, which neither of those
-    pods has necessarily corrected.
+    A joiner must not reuse such a ledger, and it may not notice the damage itself. It checks only samples of the files
+    that a checkpoint marks as verified, and the pod that found the damage may have left that checkpoint unchanged.
     """
     return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
 
@@ -135,11 +144,11 @@ def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
 
 
 def may_fetch_snapshot(status: NetworkStatus, joiner: NodeRecord) -> bool:
-    """Return whether a joiner may fetch a snapshot without a sender pod, which would check exactly that the ledger
-    fits.
+    """Return whether a joiner may fetch a snapshot directly from a node, without a sender pod.
 
-    A backfilled joiner may do so only if its estimate of the ledger size is at least that of a scrub that covered 90%
-    of the transactions.
+    Only a joiner that will be backfilled is restricted. A sender pod would check that the whole ledger fits on its
+    volume. Without one, the joiner relies on the operator's estimate of the ledger size. That estimate is good enough
+    only if it is at least the size measured by a scrub that covered 90% of the transactions.
     """
     if joiner.backfill is None:
         return True
@@ -193,9 +202,10 @@ def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> boo
 
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """Return whether a joiner is copying the whole ledger.
+    """Return whether a joiner is copying the whole ledger from the primary.
 
-    A pending one is not, and an unresponsive one counts briefly.
+    A joiner that still waits to be trusted is not. One that has not responded is assumed to be copying for `UNHEARD`
+    after it was planned, unless a snapshot is available to it.
     """
     if joiner.stop is not None or joiner.joined_at is not None or is_pending(context, joiner):
         return False
@@ -215,7 +225,11 @@ def _is_snapshot_known(status: NetworkStatus, planned: LedgerHistory) -> bool:
 
 
 def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Run a sender on another node's volume for each pod that is missing ledger files."""
+    """Yield the effects that create and delete sender pods.
+
+    A sender mounts the volume of another node and sends ledger files from it to a joiner's `stage` container or
+    backfill pod.
+    """
     observation = context.observation
     senders = own_pods(observation, Kind.HISTORY_SENDER)
     wanted: list[WantedPod[Effect]] = [WantedPod(pod.name) for pod in senders if _outlives_its_node(context, pod)]
@@ -226,10 +240,10 @@ def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
-    """Return whether a backfill sender can keep reading a volume that no other pod needs after its node has left.
+    """Return whether a backfill's sender pod may keep running even if the node whose volume it reads has left.
 
-    The files do not change, and a replacement sender would take seconds to start. A sender on a lost Kubernetes node is
-    not Ready, so it is not kept.
+    It may while its receiver still needs it and no new node uses that volume. The files do not change, and a
+    replacement sender would take seconds to start. A sender on a lost Kubernetes node is not Ready, so it is not kept.
     """
     staying = [record for record in context.status.live_nodes() if record.stop is None]
     receivers = (receiving_pod(context.observation, record) for record in staying)
@@ -243,8 +257,10 @@ def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
 def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView | None) -> NodeRecord | None:
     """Return the node that sends missing files to a joiner's `stage` container. This is normally the join target.
 
-    In an open service, the source rotates after a joiner has failed to get a snapshot. The joiner's generation selects
-    the source, because with the failure count, joiners that fail concurrently could get the same node every time.
+    In an open service, other nodes take turns as the source after a joiner has failed to get a snapshot. The joiner's
+    generation number selects the source. The shared failure count would not work for that, because joiners that fail
+    concurrently could get the same node every time.
+
     Return None if the existing `sender` reads the volume of a node that no longer serves.
     """
     target, failures = context.status.node(joiner.join_target or ""), context.status.join_failures

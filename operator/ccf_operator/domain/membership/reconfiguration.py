@@ -56,13 +56,14 @@ class Replacement:
 def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, wanted: int) -> NodeChange:
     """Return the next step to replace one old node in a service of `wanted` nodes. It is empty if no step is safe.
 
-    All trusted nodes must follow the primary and must have caught up once. The remaining up-to-date nodes must form a
-    quorum without the new node. Normally one proposal trusts the new node and removes an old one, so that an empty node
-    does not increase the quorum size.
+    A step is safe only if all trusted nodes follow the primary and have caught up at least once. Normally one proposal
+    trusts the new node and removes an old one, so that a node without data does not increase the quorum size. For that,
+    the remaining up-to-date nodes must form a quorum without the new node.
 
     In two cases, the new node is trusted first and the old node is removed after the new one has caught up: if the
-    remaining nodes would not form a quorum, or if the old node is the join target. A joiner never contacts another
-    node, so it is not trusted first while the primary is about to be terminated.
+    service is too small to have a quorum without the old node, or if the old node is the new node's join target. A
+    joiner never contacts another node than its join target, which is the primary. It is therefore not trusted first
+    while Kubernetes is about to terminate the primary.
     """
     old = [node for node in of.old if node in now.trusted]
     settled = now.trusted <= now.following - now.ended and now.trusted <= of.caught_up
@@ -104,11 +105,12 @@ def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], w
 
 
 def joiners_in_turn(joiners: Sequence[str], trusted: Set[str], copying: Set[str]) -> list[str]:
-    """Return the joiners that need not wait for another to copy the ledger. See `Membership` for `copying`.
+    """Return the joiners that may be trusted now, without those that must wait while another copies the ledger.
 
-    The primary buffers in memory all entries that each copying joiner has not received yet (CCF facts §14.5). In a
-    single-node service, two joiners copy concurrently. With only one, the quorum would depend on a node that has no
-    data yet.
+    `copying` holds the nodes that copy a long ledger from the beginning, or will once they are trusted. Normally only
+    one may copy at a time, because the primary buffers in memory all entries that each has not received yet (CCF facts
+    §14.5). In a single-node service, two may. If only one were trusted, the quorum would depend on that node, which has
+    no data yet.
     """
     places = 2 if len(trusted) == 1 else 0 if trusted & copying else 1
     later = [node for node in joiners if node in copying][places:]

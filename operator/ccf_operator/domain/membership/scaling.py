@@ -94,9 +94,9 @@ def coming_joiners(joiners: Iterable[NodeRecord], trusted: Set[str]) -> list[Nod
 
 
 def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """Return whether a joiner tests an unproven revision and has not responded yet.
+    """Return whether a joiner runs a revision that is not known to work yet, and has not responded so far.
 
-    It cannot stand in for a dead node.
+    Such a joiner may never start, so it does not count as the replacement of a missing node.
     """
     fallback = context.status.active_fallback
     if fallback is None or joiner.node_id is not None:
@@ -201,7 +201,11 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
 
 
 def _incomplete(status: NetworkStatus, trusted: Set[str]) -> frozenset[str]:
-    """Return the trusted nodes that are being backfilled and, if there are any, those too damaged to be a source."""
+    """Return the IDs of the trusted nodes that cannot supply the complete ledger while a backfill is running.
+
+    These are the nodes that are being backfilled and the nodes with damaged ledgers. The result is empty if no trusted
+    node is being backfilled.
+    """
     nodes = [it for it in status.live_nodes() if it.node_id in trusted]
     if all(it.backfill is None for it in nodes):
         return frozenset()

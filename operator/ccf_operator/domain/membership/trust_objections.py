@@ -1,8 +1,8 @@
 """This module finds reasons not to trust a joiner. It uses only the status, so `kubectl ccf` applies the same rules.
 
-A node counts toward the quorum as soon as it is trusted, but it learns that only from its join target (CCF facts §7.1).
-If that target is a primary that has just failed, a three-node service becomes a four-node service with only two working
-nodes.
+A node counts toward the quorum as soon as it is trusted, but only its join target tells it that it is trusted (CCF
+facts §7.1). If that target has just failed, the joiner never participates. A three-node service then becomes a
+four-node service with only two working nodes, which is not a quorum.
 """
 
 from __future__ import annotations

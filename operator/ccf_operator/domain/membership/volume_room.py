@@ -44,9 +44,10 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
 
 
 def _is_measurement_recent(status: NetworkStatus, volume: VolumeRecord, measured_at: datetime, now: datetime) -> bool:
-    """Return whether a measurement is still valid.
+    """Return whether a measurement of a volume's free space is recent enough to rely on.
 
-    An administrator may free space on a volume that no node measures.
+    It expires `REMEMBERED` after it was taken or after the volume's last node terminated, whichever is later. It must
+    expire because an administrator may free space on a volume that is no longer measured.
     """
     ends = (record.ended.at for record in status.nodes_on_volume(volume.name) if record.ended is not None)
     return now - max([measured_at, *ends]) < REMEMBERED

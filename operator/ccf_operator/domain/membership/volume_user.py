@@ -16,10 +16,11 @@ from ccf_operator.domain.quorum.service import ServiceView
 
 
 def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
-    """Return the recorded user ID while a node runs as that user or there is no primary, or else the most common one.
+    """Return the user ID to record as the owner of the files on the volumes.
 
-    Nodes can differ because previous operator releases created each node from the spec at that time. In a tie, the
-    primary's user ID wins.
+    The recorded ID stays while any live node runs as that user, or while there is no primary. Otherwise the result is
+    the most common ID among the trusted nodes, and the primary's ID wins a tie. Nodes can differ because previous
+    operator releases created each node from the spec at that time.
     """
     recorded, leader = context.status.run_as_user, context.observation.pods.get(service.primary or "")
     of_leader = leader.run_as_user if leader is not None else None

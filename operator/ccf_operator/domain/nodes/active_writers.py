@@ -1,7 +1,8 @@
-"""This module finds nodes that are recorded as terminated but that the `stage` container found still writing.
+"""This module finds nodes that are recorded as terminated but are still writing to their volume.
 
-That observation overrides any claim that the Kubernetes node is lost. The operator does not use the candidate that
-found the writer, and the quorum loss no longer counts as proven.
+The evidence comes from `stage`, the init container that prepares the volume of a recovery candidate. It overrides any
+declaration that the writer's Kubernetes node is lost. The operator does not use the candidate that found the writer,
+and the quorum loss no longer counts as proven.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """This module detects pods that are about to stop because of eviction, preemption or a Kubernetes node shutdown.
 
-Nothing can prevent the termination at that point, and most of these pods exit immediately. A node that exits slowly
-still responds, but the operator must not rely on it.
+Once Kubernetes has marked a pod as disrupted, nothing can prevent its termination, and most of these pods exit
+immediately. A node that exits slowly still responds, but the operator must not rely on that node.
 """
 
 from __future__ import annotations

@@ -1,8 +1,10 @@
 """This module determines an image's CCF version, either from a node that runs the image or from a probe pod.
 
-If a recorded node has run the image, the operator probes it only when the tag may have moved, that is, when a node's
-pod shows an unknown digest. A recovery never waits for such a probe. Digests also differ by architecture and container
-runtime, and the probe pod may get yet another one, so each digest triggers only one probe, whatever the result.
+If a recorded node has run the image, the operator probes the image only when its tag may have moved to another image.
+The sign of a moved tag is a node's pod that shows an unknown image digest. A recovery never waits for such a probe.
+
+An unknown digest does not prove that the tag moved, because digests also differ by architecture and container runtime.
+The probe pod may even show a third digest. To avoid endless probing, each digest triggers only one probe.
 """
 
 from __future__ import annotations
@@ -34,9 +36,9 @@ ASKED_AGAIN_WITHIN = timedelta(minutes=2)
 """How long joiners wait for a repeated probe. After that, they use the version that was already known."""
 
 MOVED_TAG_INTERVAL = timedelta(minutes=5)
-"""How often a moved tag is probed until a node reports its version.
+"""How often a tag that moved to another CCF version is probed again, until a node reports the new version.
 
-If the new version is refused, no pod starts that could show that the tag was moved back.
+If the operator refuses the new version, no node starts from it. Only a probe can then show that the tag was moved back.
 """
 
 KEPT_DIGESTS = 8
@@ -95,7 +97,11 @@ def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterato
 
 
 def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -> Iterator[Effect]:
-    """Run the version probe if the image's version is needed, and also the probe `another`."""
+    """Yield the effects that create the wanted image probe pods and delete the others.
+
+    The version probe is wanted while the CCF version of the spec's image must be determined. `another` is an additional
+    probe that the caller wants, such as the host data probe.
+    """
     for_version = (
         ProbeImage(_probe_name(context.name, context.spec)) if is_asked(context) and _can_probe(context) else None
     )
@@ -111,8 +117,8 @@ def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -
 def is_asked(context: ReadOnlyContext) -> bool:
     """Return whether the spec's image needs a version probe.
 
-    It needs one if its tag may have moved, or if its version is unknown and no probe has finished without printing a
-    version.
+    It needs one in two cases. Either its tag may have moved, or its version is unknown and no recorded node has run it.
+    An image whose probe already finished without printing a version is not probed again.
     """
     if (tag := _known_tag(context)) is not None:
         return tag.asked_again_at is not None
@@ -123,7 +129,11 @@ def is_asked(context: ReadOnlyContext) -> bool:
 
 
 def _known_tag(context: ReadOnlyContext) -> ImageRecord | None:
-    """Return the record of the spec's image if nodes rely on a recorded version that a moved tag would invalidate."""
+    """Return the record of the spec's image if the image is a tag with a known version, or else None.
+
+    Such a tag is probed again when it may have moved. The result is also None if the spec states the CCF version, and
+    during a recovery, which must not wait for a probe.
+    """
     spec = context.spec
     if "@" in spec.image or spec.ccf_version is not None or context.status.attempt is not None:
         return None
@@ -172,7 +182,11 @@ def _apply_reprobe_result(context: ReadOnlyContext, known: ImageRecord) -> Image
 
 
 def _can_probe(context: ReadOnlyContext) -> bool:
-    """Return whether a probe pod can be created and nodes can follow. A new network first needs all its inputs."""
+    """Return whether a probe pod may be created now.
+
+    It may not in a terminating namespace. It also may not while a new network lacks an object that its spec refers to,
+    because no node could start after the probe.
+    """
     incomplete = context.status.service.public_key is None and context.observation.inputs.problems
     return not (incomplete or context.observation.namespace_terminating)
 
@@ -243,7 +257,7 @@ def _with_problem(known: ImageRecord, problem: ImageProblem, detail: str) -> Ima
 
 
 def _own_exit(pod: PodView, now: datetime) -> Terminated | None:
-    """Return how a probe exited, unless it is unfinished or was killed."""
+    """Return the exit status of a probe that finished on its own, or None if it is unfinished or was killed."""
     outcome = classify(Kind.IMAGE_PROBE, pod, now)
     return outcome.exit if outcome.cause is not Cause.KILLED else None
 

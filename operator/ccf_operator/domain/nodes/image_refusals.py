@@ -71,7 +71,11 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
 
 
 def _downgrade_refusal(context: ReadOnlyContext) -> Refused | None:
-    """Return why the image is a forbidden downgrade. Only trusted nodes count: a pending joiner has written nothing."""
+    """Return the refusal if the spec's image is a forbidden downgrade, or else None.
+
+    The image is compared only with the versions of nodes that were trusted, because a pending joiner has written
+    nothing to the ledger.
+    """
     version, written = context.version_of(context.spec), context.status.service.versions
     if version is None or written is None or _is_downgrade_allowed(context):
         return None

@@ -1,7 +1,8 @@
 """This module supports nodes that a previous operator release created without a join interface.
 
-Other pods of the network normally use that interface to join and to fetch snapshots. With these nodes, they use the
-client interface and the operator interface instead.
+The join interface is a separate port on which a node accepts join requests and serves snapshots to the other pods of
+the network. With a node that lacks it, those pods join through the client port and fetch snapshots from the operator
+port.
 """
 
 from __future__ import annotations
@@ -19,11 +20,14 @@ They are written as `accepted_endpoints` matches them: by declared path, for any
 
 
 def port_to_join_through(status: NetworkStatus, target: NodeRecord) -> int:
-    """Return the port for a joiner's requests. This is the client port while any live node has no join interface.
+    """Return the port of `target` to which a new joiner sends its join request.
 
-    A backup redirects the joiner to the primary's interface of the same name, and the primary can change while the
-    joiner waits to be trusted (CCF facts §1). A target that refuses joins on its client port was created when all live
-    nodes had a join interface. An older node that was wrongly declared lost can still return after that.
+    This is the join port, or the client port while any live node has no join interface. The reason is that a backup
+    redirects the joiner to the primary's interface of the same name, and any node can become the primary while the
+    joiner waits to be trusted (CCF facts §1).
+
+    If `target` refuses joins on its client port, the join port is used regardless. Such a target was created when all
+    live nodes had a join interface, but an older node that was wrongly declared lost can return later.
     """
     if target.join_port is None:
         return names.CLIENT_PORT
@@ -35,8 +39,9 @@ def port_to_join_through(status: NetworkStatus, target: NodeRecord) -> int:
 def endpoints_to_close(status: NetworkStatus) -> list[str]:
     """Return the endpoints that a new node disables on its client port, where no NetworkPolicy can protect them.
 
-    The node still accepts joins there while a live node has no join interface, or while a joiner that uses the client
-    port is pending. That joiner would be redirected to this node if it became the primary.
+    The endpoint that changes rows of the node table is always disabled. The join endpoint stays enabled in two cases: a
+    live node has no join interface, or a joiner that uses the client port has not joined yet. That joiner would be
+    redirected to the new node if the new node became the primary.
     """
     needs_joins_on_client_port = any(
         record.join_port is None
@@ -47,7 +52,11 @@ def endpoints_to_close(status: NetworkStatus) -> list[str]:
 
 
 def wanted_network_policy(nodes: list[NodeRecord]) -> ApplyNetworkPolicy:
-    """Return the NetworkPolicy that these nodes need. A node may be running until a kubelet reports its termination."""
+    """Return the effect that applies the NetworkPolicy for these nodes.
+
+    The policy lets the network's pods use the operator port while a node without a join interface may be running. Such
+    a node counts as running until a kubelet reports its termination.
+    """
     return ApplyNetworkPolicy(
         peers_use_operator_interface=any(
             record.join_port is None

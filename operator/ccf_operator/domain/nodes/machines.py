@@ -15,8 +15,11 @@ from ccf_operator.domain.observation import MachineView, PodView
 def machine_of_pod(known: Machine | None, pod: PodView, machines: Mapping[str, MachineView] | None) -> Machine | None:
     """Return the `known` record of a pod's Kubernetes node, updated with the current observation.
 
-    `machines` maps names to Node objects, and is None if they cannot be read. The boot ID is recorded only while the
-    pod runs. An ID from a later boot would wrongly prove that the disk has kept all writes.
+    `machines` maps names to Node objects, and is None if they cannot be read. The result is None if the pod is not
+    scheduled yet or its Node object was never seen in `machines`, unless `known` already describes it.
+
+    The boot ID is recorded only while the pod runs. The operator later takes an unchanged boot ID as proof that no
+    reboot discarded unflushed writes, so an ID from after a reboot would give a false proof.
     """
     if pod.machine is None:
         return known

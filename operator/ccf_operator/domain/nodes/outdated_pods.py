@@ -40,9 +40,10 @@ def _differs_from_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _matches_wanted_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node matches the spec for new nodes.
+    """Return whether a node was planned from a spec that new nodes may still use.
 
-    Outside a recovery, a rollout may also try the user's spec.
+    That is `context.node_spec`, which may contain a fallback revision. The user's own spec also counts, because a
+    rollout may be trying it. It does not count during a recovery or after that spec has failed.
     """
     fallback = context.status.fallback
     tries = context.status.attempt is None and (fallback is None or fallback.reason is not FallbackReason.FAILED)
@@ -67,7 +68,7 @@ def _wants_another_claim(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def is_claim_unbound(context: ReadOnlyContext, volume: str) -> bool:
-    """Return whether a volume must be empty because its PVC has not been created yet or was never bound."""
+    """Return whether a volume's PVC has not been created yet or was never bound. Such a volume holds no data."""
     claim, known = context.observation.claims.get(volume), context.status.volume(volume)
     if claim is None:
         return known is not None and known.uid is None

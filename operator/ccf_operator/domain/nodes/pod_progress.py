@@ -20,7 +20,10 @@ from ccf_operator.domain.observation import FINAL_PHASES, ContainerView, PodView
 from ccf_operator.model.backoff import Backoff
 
 UNHEARD = 6
-"""The multiple of the longest deadline that a `stage` container gets if the operator cannot query its progress."""
+"""The factor that lengthens the deadline of a pod that reads a ledger if the operator gets no progress from it.
+
+It multiplies the longer of the start deadline and the candidate deadline.
+"""
 
 LONGEST = timedelta(hours=1)
 """The maximum wait in one state. The wait doubles with each failed attempt until it reaches this limit."""
@@ -29,7 +32,7 @@ PROGRESS_INTERVAL = timedelta(seconds=5)
 """The minimum time between two progress updates, so that not every reconcile writes the status."""
 
 UNTIL_IT_RUNS = frozenset({PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED})
-"""The states of a scheduled pod whose CCF process has not started. The cause of a delay is on its Kubernetes node."""
+"""The states of a scheduled pod whose CCF process has not started yet."""
 
 WITH_DEADLINE = UNTIL_IT_RUNS | {PodState.UNSCHEDULED}
 """The states that have a deadline. A missing pod has none, because every reconcile tries to create it."""
@@ -129,8 +132,8 @@ def has_stalled(
 ) -> bool:
     """Return whether a helper pod has made no progress for too long.
 
-    A pod that did not respond in this reconcile gets a longer deadline. It may have made progress while the operator
-    was down.
+    `known` is the recorded progress, and `read` is the pod's response in this reconcile. A pod that did not respond
+    gets a longer deadline, because it may have made progress while the operator was down.
     """
     since = known.at if known is not None else pod.created_at
     return reads_no_further(since, known if read is not None else None, recovery, now)

@@ -1,8 +1,8 @@
 """This module keeps node records in sync with pods: the Kubernetes node, the CCF node ID and the termination.
 
-A record is dropped only when the node is proven terminated, its pod is gone, and no relevant consensus configuration
-contains it. Each pod is created once and deleted by UID. The operator removes its finalizer only after it has recorded
-the termination.
+A record is dropped only when the node is proven terminated, its pod is gone, and no consensus configuration that may
+still count toward a quorum contains the node. Each pod is created once and deleted by UID. The operator releases a pod,
+which means that it removes the pod's finalizer, only after it has recorded the termination.
 """
 
 from __future__ import annotations
@@ -74,9 +74,10 @@ def describe_removed_pod(machines: Mapping[str, MachineView] | None, record: Nod
 
 
 def end_of_never_created(record: NodeRecord, pod: PodView | None, now: datetime) -> Ended | None:
-    """Treat a node that was stopped before its pod was created as terminated, unless the pod appears after all.
+    """Return a node's termination record, adjusted for a pod that was never created. None means not terminated.
 
-    Any other recorded termination is returned unchanged.
+    A node that was stopped before its pod was created counts as terminated. If the pod appears after all, that
+    termination is withdrawn. Any other recorded termination is returned unchanged.
     """
     ended = record.ended
     if ended is None:
@@ -153,9 +154,10 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 
 
 def _lacks_its_configuration(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
-    """Return whether a ConfigMap that a pod still has to mount was deleted. Recreating it lets the pod continue.
+    """Return whether a node's ConfigMap was deleted although a pod still has to mount it.
 
-    Backfill pods also mount the node's ConfigMap.
+    That pod is either the node's own pod, if it has not mounted its volumes yet, or the node's backfill pod. Recreating
+    the ConfigMap lets the pod continue.
     """
     absent = record.name not in observation.config_maps
     is_mounted_later = pod_state(pod) in _MOUNTS_LATER or record.backfill is not None
@@ -219,14 +221,22 @@ def _foreign_pods(context: ReadOnlyContext) -> Iterator[PodView]:
 
 
 def _is_forgotten(context: ReadOnlyContext, name: str) -> bool:
-    """Return whether the counters show that a node with this name was once planned. An empty status shows nothing."""
+    """Return whether the node counter in the status shows that this network once planned a node with this name.
+
+    Callers use this to recognize leftover objects that are safe to delete. The result is False if the status has no
+    volume and no service, because such a status may have been lost.
+    """
     number = names.node_counter(name, context.name, context.uid)
     knows = bool(context.status.volumes) or context.status.service.public_key is not None
     return knows and number is not None and number < context.status.counters.next_node
 
 
 def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
-    """Yield the label updates that Services and PodDisruptionBudgets select on, and restore changed labels."""
+    """Yield the effects that correct the labels on the pods of live nodes.
+
+    Services and PodDisruptionBudgets select pods by these labels. Identifying labels that someone removed are restored
+    too.
+    """
     trusted = trusted_node_ids(context.status)
     winner = context.status.attempt.winner if context.status.attempt else None
     for record in context.status.live_nodes():
@@ -254,10 +264,11 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
 
 
 def _permanent_labels(observation: Observation, record: NodeRecord, pod: PodView) -> dict[str, str]:
-    """Return the labels that Services, DNS and the operator use to find a node's pod.
+    """Return the labels from a pod's creation that the operator must enforce now.
 
-    The pod's other labels are evidence for rebuilding a lost status. They are restored if missing but never
-    overwritten.
+    The labels that identify the network are always included, because Services, DNS and the operator use them to find
+    the pod. The other labels are included only if the pod lacks them. They are never overwritten, because they are
+    evidence for rebuilding a lost status.
     """
     network = names.NetworkRef(observation.name, observation.namespace, observation.uid)
     created = labels.node_labels(network, record.name, record.volume, record.generation, record.command.value)
@@ -286,8 +297,8 @@ def trusted_node_ids(status: NetworkStatus) -> frozenset[str]:
 def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
     """Return the node records to keep, leaving out released nodes that nothing depends on.
 
-    `led` is whether the service has a primary. After a recovery has chosen a winner, it refers to the recovered
-    service.
+    A released node has terminated, and the finalizer of its pod has been removed. `led` is whether the service has a
+    primary. After a recovery has chosen a winner, `led` refers to the recovered service.
     """
     matters, needed = relevant_node_ids(context.status), _names_needed(context.status)
     return [
@@ -319,9 +330,10 @@ def relevant_node_ids(status: NetworkStatus) -> set[str | None]:
 
 
 def _names_needed(status: NetworkStatus) -> set[str | None]:
-    """Return the names of the candidates and, until the service is identified, of the latest first node.
+    """Return the names of the nodes whose records must be kept because a later decision reads them.
 
-    The way that first node terminated decides what the operator does next.
+    These are the candidates of the current attempt. Until the service identity is known, they also include the latest
+    first node, because the way it terminated decides whether the operator starts another.
     """
     attempt = status.attempt
     needed: set[str | None] = {candidate.node for candidate in attempt.candidates} if attempt is not None else set()

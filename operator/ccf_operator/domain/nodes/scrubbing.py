@@ -1,5 +1,8 @@
-"""This module schedules scrubbing: a helper pod reads and verifies the ledger on each volume, even while a node uses
-it.
+"""This module schedules scrubbing, in which a helper pod (the scrubber) reads and verifies the ledger on a volume.
+
+A scrubber can run while a node uses the volume. It also measures the disk space, fetches missing snapshots and removes
+unneeded generations. Its result is recorded as the volume's check. A spare volume is one that holds a ledger but has no
+node.
 
 Scrubbing finds corruption before the ledger is needed. It also shortens recoveries, which can skip the part of the
 ledger that is already verified (`ccf.ledger.checkpoints`).
@@ -41,8 +44,10 @@ from ccf_operator.model.txid import TxID
 _KINDS = (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
 
 MAX_CLOCK_SKEW = timedelta(minutes=5)
-"""How far a Kubernetes node's clock may be off, as in Kerberos. CCF checks certificates, tokens and proposals against
-that clock (CCF facts §14.6)."""
+"""How far a Kubernetes node's clock may be off before it counts as wrong. Kerberos uses the same limit.
+
+The clock matters because CCF checks certificates, tokens and proposals against it (CCF facts §14.6).
+"""
 
 MIN_INTERVAL = timedelta(minutes=10)
 """The minimum time between two scrubs of a volume whose ledger is growing."""
@@ -53,14 +58,16 @@ SCRUB_DEGRADED_AFTER = timedelta(hours=1)
 INTERVAL_AFTER_PROBLEM = timedelta(hours=1)
 """The minimum time between two scrubs if the last one could not read the volume or fetched no snapshot.
 
-Nodes that a previous operator release created do not serve snapshots.
+The interval is long because the problem can persist. For example, nodes that a previous operator release created do not
+serve snapshots.
 """
 
 
 def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
-    """Yield the results of finished scrubbers and copiers.
+    """Yield each volume with its updated check, from finished scrubbers and from backup copiers that found damage.
 
-    The caller must record each result before it takes the next.
+    The caller must store each check in the status before it takes the next, because a later check can build on an
+    earlier one for the same volume.
     """
     with_node = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
     pods = {pod.name: pod for pod in own_pods(context.observation, Kind.SPARE_SCRUBBER)}
@@ -90,7 +97,10 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
 
 
 def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, list[int], Event]]:
-    """Yield each volume from which a scrubber removed more generations, with the latest removed ones and an event."""
+    """Yield each volume from which a scrubber removed generations that the status does not list as removed yet.
+
+    Each item has the volume, the new value for its list of removed generations, and an event.
+    """
     for record, pod in _scrubbers(context):
         volume, ended = context.status.volume(record.volume), pod.scanner.terminated
         report = parse_report(ended.message) if ended is not None else None
@@ -127,7 +137,10 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
 
 
 def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Scrub one volume at a time. A scrubber is deleted when it finishes, or when the network needs the disks."""
+    """Yield the effects that create and delete scrubber pods. Normally only one volume is scrubbed at a time.
+
+    A scrubber is deleted when it finishes, or when the network needs the disks, for example for a recovery.
+    """
     observation, spare = context.observation, spare_volumes(context) if _has_settled(context.status) else []
     to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
     eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
@@ -161,10 +174,11 @@ def _spare_scrubber(volume: VolumeRecord) -> WantedPod[Effect]:
 
 
 def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Yield the volumes of member nodes that aborted, until a scrubber has tried once to measure each.
+    """Yield the volumes whose disk space must be measured immediately, because a trusted node crashed on them.
 
-    A full volume is the usual cause, and CCF's log does not reliably say so. These scrubbers do not wait for their turn
-    or for a healthy network. In a recovery, the candidates' init containers measure the volumes instead.
+    A full volume is the usual cause of a crash, and CCF's log does not reliably report it. A scrubber tries once to
+    measure each volume, without waiting for other scrubbers or for a healthy network. In a recovery, the candidates'
+    init containers measure the volumes instead.
     """
     configuration = context.status.configuration
     if configuration is None or _is_recovery_near(context.status) or not is_scrubbed(context.spec.storage):
@@ -217,9 +231,10 @@ def _has_settled(status: NetworkStatus) -> bool:
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Return whether a spare volume is due.
+    """Return whether a volume without a node should be scrubbed now.
 
-    Its ledger does not grow, so only time counts. A disk error is retried sooner.
+    Its ledger does not grow, so only the time since the last scrub counts. A scrub that failed with a disk error is
+    retried sooner.
     """
     storage, check = context.spec.storage, _check_of(volume, volume.lineage[-1])
     if not is_scrubbed(storage) or any(pod.volume == volume.name for pod in context.observation.pods.values()):
@@ -254,9 +269,11 @@ def damaged_volumes(status: NetworkStatus) -> dict[str, str]:
 
 
 def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
-    """Yield the scrubs that are due.
+    """Yield a scrub for each serving node whose volume should be scrubbed now.
 
-    Unless the network is idle, only the interval counts and no generation is removed.
+    In a healthy network, a scrub is due if the scrub interval has elapsed, the ledger has grown, the disk space must be
+    measured again, or a snapshot is missing. In a degraded network, only the interval counts and no generation is
+    removed.
     """
     storage, mark = context.spec.storage, context.status.high_water_mark
     if mark is None or not is_scrubbed(storage):
@@ -299,8 +316,10 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
 def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
     """Return a full scrub that also removes unneeded files afterward.
 
-    It lists only snapshot directories that a scrubber has seen. The kubelet creates any missing directory that it must
-    mount, which would make an unclaimed generation look claimed.
+    The scrub removes whole generations according to the retention policy. From the other unneeded generations, it
+    removes only the snapshots, and only if an earlier scrubber saw snapshots there. The reason is that the kubelet
+    creates any missing directory that it must mount, which would make a generation that no node used look as if a node
+    had claimed it.
     """
     volume, check = context.status.volume(record.volume), present_check(context.status, record)
     remove = superseded_generations(context.status, context.spec.storage, record)
@@ -319,10 +338,11 @@ def _yields_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime
 
 
 def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:
-    """Return whether a volume should be measured again.
+    """Return whether a node's volume should be scrubbed again because the measurements in `check` may be outdated.
 
-    It should if `since` transactions may have used a quarter of its free space, if it was expanded, or if its clock was
-    wrong and may have been corrected.
+    `since` is the number of transactions committed after that check. The measurements may be outdated if those
+    transactions could have used a quarter of the free space, or if the volume was expanded. A check that found a wrong
+    clock is also repeated, because the clock may have been corrected.
     """
     if check.clock_skew_seconds is not None:
         return True
@@ -333,7 +353,10 @@ def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: Ledger
 
 
 def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool:
-    """Return whether another volume has a snapshot that is enough newer to be worth fetching."""
+    """Return whether the volume with this `check` should be scrubbed so that it fetches a newer snapshot.
+
+    It should if another node's volume has a snapshot that is at least `spec.snapshots.txCount` transactions newer.
+    """
     if check is None or check.problem is not None or check.damage is not None:
         return False
     if context.now - check.at < min(context.spec.storage.scrub_interval, INTERVAL_AFTER_PROBLEM):
@@ -344,10 +367,10 @@ def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool
 
 
 def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: CCFNetworkSpec) -> bool:
-    """Return whether joiners with the next major CCF version need a snapshot that this node is not known to have.
+    """Return whether this node is not known to have the snapshot that joiners need for a major version upgrade.
 
-    The primary sends that snapshot to the joiners. A CCF 6.0 node has only the snapshots that it took as the primary,
-    so scrubbing fetches the others.
+    Joiners get that snapshot from the primary. A CCF 6.0 node has only the snapshots that it took while it was the
+    primary, so a scrubber must fetch the others to its volume.
     """
     check = present_check(status, record)
     known = check.newest_snapshot if check is not None else None
@@ -397,7 +420,10 @@ def _is_recovery_near(status: NetworkStatus) -> bool:
 
 
 def _stays_degraded(context: ReadOnlyContext) -> bool:
-    """Return whether the network has long been degraded but has a quorum, and no new node needs disks and CPU."""
+    """Return whether a degraded network should be scrubbed anyway, because it has been degraded for a long time.
+
+    The network must still have a quorum, and no new node may need the disks and the CPU.
+    """
     status = context.status
     if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(status):
         return False
@@ -427,7 +453,8 @@ def _farthest_verified(check: LedgerCheck | None) -> TxID | None:
 def _shrunk_from(before: LedgerCheck | None, report: ScrubReport) -> TxID | None:
     """Return the TxID up to which the ledger was verified before, if the ledger now ends earlier.
 
-    This comparison is needed because the remaining files show no sign of the missing ones.
+    Return None if the ledger has not become shorter. A ledger that lost its last files still verifies correctly, so
+    only this comparison with the earlier check reveals the loss.
     """
     farthest = _farthest_verified(before)
     return farthest if farthest is not None and (report.up_to is None or report.up_to < farthest) else None
@@ -481,7 +508,8 @@ def _updated_check(
 def _clock_skew(reported: datetime, not_before: datetime, not_after: datetime) -> int | None:
     """Return the least number of seconds by which a kubelet's clock is ahead (negative: behind), or None if tolerable.
 
-    The kubelet has `reported` the time of an event that, by the cluster's clocks, lies between the other two times.
+    `reported` is the time of an event by the kubelet's clock. By the cluster's clocks, that event happened between
+    `not_before` and `not_after`. The skew is the distance of `reported` from that range.
     """
     skew = reported - min(max(reported, not_before), not_after)
     return round(skew.total_seconds()) if abs(skew) > MAX_CLOCK_SKEW else None

@@ -30,9 +30,9 @@ _COULD_NOT_START = frozenset({"StartError", "ContainerCannotRun"})
 """The reasons that container runtimes report when they cannot start the process, for example for a missing command."""
 
 _CLAIMED = frozenset({ExitCode.CLAIMED, ExitCode.OUTDATED})
-"""The exit codes of `stage` for a generation that is already claimed or that newer generations follow.
+"""The exit codes of `stage` for a generation that a node has already used, or that is not the newest on the volume.
 
-In a restarted pod, the claim is the pod's own from its previous run.
+If the pod was restarted, the node that used the generation may be this same node in its previous run.
 """
 _STOPPED_WAITING = frozenset({StopReason.NOT_STARTED, StopReason.REPLACED})
 """The stop reasons that apply only to nodes that have not started."""
@@ -99,6 +99,8 @@ def _was_removed_unscheduled(record: NodeRecord) -> bool:
     """Return whether the pod of a stopped node is gone and was never seen on a Kubernetes node.
 
     In that case, there is no Kubernetes node on which an administrator could check whether it is running.
+
+    The node therefore counts as terminated.
     """
     return record.stop is not None and record.pod_uid is not None and record.machine is None and not has_run(record)
 
@@ -209,14 +211,20 @@ def _by_report(
 
 
 def _never_bound(pod: PodView, now: datetime) -> Ended | None:
-    """Return proof for a pod that is being deleted before it was scheduled. The scheduler ignores such a pod."""
+    """Return proof of termination for a pod that is being deleted before it was scheduled, or None for any other pod.
+
+    The scheduler ignores such a pod, so it can never start.
+    """
     if not pod.deleting or pod.machine is not None or _may_be_running(pod):
         return None
     return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND)
 
 
 def _rejected(pod: PodView, now: datetime) -> Ended | None:
-    """Return proof for a pod in a final phase that was never seen to start. The kubelet will not start it later."""
+    """Return proof of termination for a pod in a final phase that was never seen to start, or None for any other pod.
+
+    The kubelet will not start such a pod later.
+    """
     if pod.phase not in FINAL_PHASES or _may_be_running(pod):
         return None
     return Ended(
@@ -242,8 +250,10 @@ def _may_be_running(pod: PodView) -> bool:
 
 
 def _may_hide_a_start(ended: Ended) -> bool:
-    """Return whether the pod would look the same if it had run and was then rejected or restarted on its own
-    generation.
+    """Return whether this evidence that a node never started could also come from a node that ran unobserved.
+
+    A pod that ran and was later rejected by the kubelet looks like a pod that was rejected from the start. A pod that
+    ran and was restarted fails in `stage`, because its generation is already used.
     """
     if ended.never_ran is NeverRan.STAGE_FAILED:
         return ended.exit_code in _CLAIMED

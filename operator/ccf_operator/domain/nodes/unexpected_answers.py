@@ -1,7 +1,7 @@
-"""This module decides which unusable answers of a node are normal for its situation, and when others become obstacles.
+"""This module decides which unusable answers from a node are normal, and when the others are reported as obstacles.
 
-The clients report every answer that they cannot use. `obstacles.answer_tracking` keeps the unexpected ones in the
-status.
+An unusable answer is an error, an unreadable response or an unknown value. The CCF clients report all of them, and
+`obstacles.answer_tracking` keeps the unexpected ones in the status.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def request_of(endpoint: str) -> NodeRequest | None:
 
 
 def as_unusable(recorded: UnexpectedAnswer) -> UnusableAnswer:
-    """Return the answer that the status has recorded."""
+    """Convert an answer that is recorded in the status to the type that the CCF clients report."""
     return UnusableAnswer(recorded.endpoint, recorded.status_code, recorded.code, recorded.message)
 
 

@@ -51,9 +51,9 @@ def unreported_end(record: NodeRecord, answers: NodeAnswers | None, pod: PodView
 
 
 def unreported_nodes(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[NodeRecord]:
-    """Return the nodes that may or may not be running.
+    """Return the nodes that have run and do not respond, and whose pods no longer show whether they are running.
 
-    Only a response from the node or an administrator can settle it.
+    Only a response from the node, or a check by an administrator, can show whether such a node is still running.
     """
     return [
         record

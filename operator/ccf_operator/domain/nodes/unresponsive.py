@@ -26,8 +26,8 @@ SHOWN = 3
 def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | None:
     """Return since when and why a running node is unresponsive, or None if it responds, has terminated or has no IP.
 
-    For a node that has never responded, the time counts from the start of its container. This avoids a status write
-    each time a node starts.
+    For a node that has never responded, the time counts from the start of its container, and the result is None until
+    `REPORTED_AFTER` has passed. Otherwise every normal start of a node would cause a status write.
     """
     pod = context.pod(record)
     answers = context.observation.answers.get(record.name)

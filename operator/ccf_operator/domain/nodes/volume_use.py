@@ -66,7 +66,10 @@ def is_measured_without_node(volume: VolumeRecord) -> bool:
 
 
 def has_started_since_measured(record: NodeRecord, volume: VolumeRecord | None) -> bool:
-    """Return whether the volume was measured before this node existed. Its init container has found enough space."""
+    """Return whether the volume's last scrub ran while no node used it, and before this node started on it.
+
+    That measurement of the free space is outdated, because the node's init container has found enough space since.
+    """
     check = volume.check if volume is not None else None
     return check is not None and bool(check.without_node) and check.generation != record.generation
 
@@ -107,9 +110,10 @@ def updated_room(context: ReadOnlyContext, volume: VolumeRecord) -> StagedDiskSp
 
 
 def last_measurement(volume: VolumeRecord) -> LedgerCheck | StagedDiskSpace | None:
-    """Return the latest measurement of free space and ledger size.
+    """Return the latest measurement of a volume's free space and ledger size, or None if there is none.
 
-    Within a generation, a scrub is newer than staging.
+    It comes from a scrubber or from a node's `stage` container. If both measured the same generation, the scrubber's
+    result is the newer one, because `stage` runs before the node starts.
     """
     check, room = volume.check, volume.room
     if check is None or check.free_bytes is None:
@@ -159,9 +163,10 @@ def transactions_left(check: LedgerCheck) -> int | None:
 def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None) -> int:
     """Return the number of transactions between snapshots: `txCount`, or fewer if the transactions are large.
 
-    The lower number corresponds to the largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four
-    snapshots. The last one matters when the state is as large as the ledger, because snapshots then save no time and
-    fill the volumes.
+    The spacing is lowered so that the ledger grows by about a target size between two snapshots. The target is the
+    largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four times the size of a snapshot. The last
+    one matters when a snapshot is as large as the ledger, because frequent snapshots then save no time and fill the
+    volumes.
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
         return snapshots_spec.tx_count

@@ -21,7 +21,10 @@ TITLES = {
 """The title of the part that ends with each step. Traces use the titles as span names."""
 
 _STEPS = tuple(step for step in AttemptStep if step is not AttemptStep.LOSERS_GONE)
-"""The steps that happen in sequence. The losers terminate while nodes join, so no part begins with that step."""
+"""The steps that happen in sequence.
+
+`LOSERS_GONE` is left out, because the losing candidates terminate while nodes join. No part begins with that step.
+"""
 
 
 @dataclass(frozen=True)

@@ -37,9 +37,10 @@ from ccf_operator.model.command_lines import kubectl_command
 
 
 def name_taken(observation: Observation) -> Message:
-    """Report objects that have the names that the network needs, and offer to hand them over.
+    """Return the message for existing objects that have names that the network needs but do not belong to it.
 
-    Objects of an earlier network that carry no UID cannot be told apart from unrelated objects.
+    The advice includes a command that assigns the objects to this network. The operator cannot do that automatically,
+    because it cannot tell an earlier network's objects from unrelated ones if they carry no network UID.
     """
     objects = observation.name_taken
     taken = ", ".join(objects)
@@ -156,7 +157,8 @@ def _recreate_network(
 ) -> Message:
     """Advise recreating the network without deleting its volumes.
 
-    The members may have opened the service, and clients may have used it, while the operator was not running.
+    The volumes may hold committed transactions, because the members may have opened the service, and clients may have
+    used it, while the operator was not running.
     """
     delete = commands_for(context).kubectl("delete", "ccf", context.name)
     corrected = " with a higher spec.pods.resources.limits.memory" if out_of_memory else ""

@@ -43,7 +43,11 @@ def _declare_terminated(condition: str) -> Step:
 
 
 def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> Message:
-    """Advise on nodes that must terminate. If the API server refuses to delete their pods, advise on that instead."""
+    """Return the advice for nodes whose termination the operator waits for but cannot prove.
+
+    The advice explains how to check their Kubernetes nodes and when to declare those lost. If the API server refuses to
+    delete the pods, the advice is about that refusal instead.
+    """
     nodes = [record for record in records if may_be_running(record)]
     refused = {
         r.name for r in nodes if r.stop is not None and context.observation.refusal(DeletePod, of=r.name) is not None
@@ -87,7 +91,7 @@ def advise_on_gone_pods(nodes: Sequence[NodeRecord]) -> list[Step]:
 
 
 def advise_replacement(context: ReadOnlyContext, excluded: Sequence[NodeRecord], primary: str | None) -> Message | None:
-    """Advise replacing one of the running nodes that Services exclude. The primary comes last."""
+    """Advise replacing one of the `excluded` nodes, which run but get no traffic. The primary is chosen last."""
     if not excluded:
         return None
     first = min(excluded, key=lambda record: record.name == primary)

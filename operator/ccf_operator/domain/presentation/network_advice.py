@@ -48,7 +48,10 @@ def check_node_network(observation: Observation) -> list[Step]:
 
 
 def check_node_names(observation: Observation, joiners: Collection[NodeRecord]) -> list[Step]:
-    """Return the checks for joiners that cannot reach their join target. A doubtful cluster domain comes first."""
+    """Return the checks for joiners that cannot reach their join target.
+
+    If the configured cluster domain may be wrong, the check for that comes first.
+    """
     ports = sorted({str(names.NODE_PORT), *(join_port(record) for record in joiners)})
     return [
         *_check_cluster_domain(observation, joiners),

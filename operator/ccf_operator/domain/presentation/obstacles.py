@@ -38,7 +38,10 @@ def _objects(objects: list[str]) -> str:
 
 
 def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
-    """Append the obstacles that the message does not already quote. Only the text depends on this comparison."""
+    """Return `message` with a description of the obstacles appended, except those whose text it already contains.
+
+    Comparing text is safe here, because the result affects only the wording and no decision.
+    """
     return join_sentences(message, describe_obstacles([one for one in obstacles if one.message not in message]))
 
 

@@ -184,9 +184,10 @@ def add_deletion_advice(message: Message, deletion: Deletion | None) -> Message:
 
 
 def _advise_on_answers(context: ReadOnlyContext, message: Message) -> Message | None:
-    """Replace the advice to check the network if all the nodes that it names are reachable and return errors.
+    """Return advice about CCF's errors to use instead of the network checks in `message`, or None to keep those checks.
 
-    A 404 does not rule out a network problem, because a trusted joiner returns 404 while the primary cannot reach it.
+    The checks are replaced if every node that they name responds with errors, which shows that the node is reachable. A
+    404 does not count, because a trusted joiner returns 404 while the primary cannot reach it.
     """
     required = message.required
     if required is None or required.kind is not ActionKind.FIX_NETWORK:

@@ -130,7 +130,11 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
 
 
 def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
-    """If joiners get no snapshot and the attempt can still be aborted, offer a recovery that needs none."""
+    """Return `message`, with an offer to abort the attempt if joiners cannot get the snapshot that the winner requires.
+
+    The next attempt then replays the whole ledger, so its joiners need no snapshot. Nothing is added if the members may
+    already have accepted the service.
+    """
     seqno = snapshot_that_joiners_lack(context.status.join_failures, context.attempt)
     if seqno is None or may_have_been_accepted(context):
         return message

@@ -146,7 +146,7 @@ def _reader_obstacles(context: ReadOnlyContext, found: OrphanedVolumes) -> list[
 
 
 def _advise_on_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Message | None:
-    """Advise on orphaned volumes. A decision is possible only after the operator has read them."""
+    """Advise on volumes that the status does not list. A decision is offered only after the operator has read them."""
     if running := pods_possibly_running(context.observation):
         return _terminate_pods(context, running)
     about_volumes = obstacles_of(context.status.obstacles, {volume.name for volume in found.volumes})

@@ -42,7 +42,10 @@ def describe_rollout(rollout: RolloutStatus | None) -> str:
 
 
 def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
-    """Return the advice that lets a rollout continue, or None if it at most needs nodes to be trusted or removed."""
+    """Return the advice for a rollout that has failed or that waits for the members to allow its code, or else None.
+
+    `service_summary` builds the requests to trust or remove nodes.
+    """
     rollout = context.status.rollout
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return None
@@ -58,7 +61,10 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
 
 
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
-    """Return the instructions for the action that allows what CCF refused, and the action if its value is known."""
+    """Return the instructions for allowing the code that CCF refused in a joiner, and the governance action for that.
+
+    The action is None if the operator does not know the measurement or the host data to allow.
+    """
     spec, failures = context.spec, context.status.join_failures
     refused = failures.refused if failures is not None else None
     attested = failures.attested if failures is not None else None

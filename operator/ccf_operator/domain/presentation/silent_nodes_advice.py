@@ -84,7 +84,11 @@ def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
 
 
 def _require_checks(steps: Iterable[Step], maybe_lost: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:
-    """Require a check of the Kubernetes nodes of `maybe_lost`. If there are none, require a network check."""
+    """Return `steps` as advice that an administrator must follow.
+
+    If `maybe_lost` has nodes, the required action is to check their Kubernetes nodes. Otherwise it is to check the
+    network for the nodes in `others`.
+    """
     kind = ActionKind.RELEASE_MACHINES if maybe_lost else ActionKind.FIX_NETWORK
     return for_person(kind, *steps, targets=[record.name for record in maybe_lost or others])
 
@@ -139,8 +143,8 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView) ->
 def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]:
     """Return the nodes that wait for a configuration whose majority has terminated.
 
-    A node is left out if another node may be able to unblock it. That can be a node that does not answer, or one that
-    knows of a later committed configuration.
+    The result is empty while any node does not answer, because that node may be able to unblock the others. A
+    configuration also does not count if another node knows of a later committed one.
     """
     if any(record.stop is None for record in nodes_without_answer(context)):
         return []

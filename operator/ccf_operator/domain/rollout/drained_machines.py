@@ -50,12 +50,14 @@ def drained_machines(status: NetworkStatus, machines: Mapping[str, MachineView] 
 def evictable_nodes(context: ReadOnlyContext) -> int:
     """Return how many nodes of a healthy, open service may be evicted before they are replaced.
 
-    The result is 0 during a drain that can continue once the node is replaced. It is 1 if no replacement can be
-    expected, because the drain could otherwise never finish. It is also 1 while there is no drain, unless the spec says
-    otherwise, because cluster upgrade tools do not start if a PodDisruptionBudget allows no disruptions.
+    The result is 0 during a drain, which continues once the affected node is replaced. It is 1 if no replacement can be
+    expected, because the drain could otherwise never finish. It is also 1 while there is no drain, unless
+    `spec.rollout.evictions` says otherwise, because cluster upgrade tools do not start if a PodDisruptionBudget allows
+    no disruptions.
 
-    A network of one or two nodes cannot spare a node. Neither can a network in which a trusted node has not caught up:
-    the PodDisruptionBudget counts that node although it may not know yet that it is trusted.
+    A network of one or two nodes cannot spare a node, so the result is 0 as long as a replacement can be expected. It
+    is always 0 while a trusted node has not caught up, because the PodDisruptionBudget counts that node although it may
+    not be able to vote yet.
     """
     trusted = trusted_node_ids(context.status)
     if any(record.node_id in trusted for record in _joiners_in_progress(context.status)):

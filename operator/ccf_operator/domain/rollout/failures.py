@@ -67,9 +67,10 @@ def describe_failure_to_join(failures: JoinFailures | None, spec: CCFNetworkSpec
 
 
 def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
-    """Return the node and the message for repeated join failures.
+    """Return the last failed node and a message if repeated join failures should stop the rollout, or else None.
 
-    Each rollout gets one attempt regardless of earlier failures, because the cause may have been fixed.
+    At least one failure must have happened after `since`. A new or resumed rollout therefore always tries one more
+    joiner, because the cause of earlier failures may have been fixed.
     """
     failures, why = context.status.join_failures, describe_failure_to_join(context.status.join_failures, context.spec)
     if (

@@ -1,9 +1,12 @@
 """This module chooses the revision for recoveries and replacement nodes while the spec's image is unproven.
 
-A rollout detects an image that cannot be pulled, reports no version or crashes, and an administrator then corrects it.
-A network that has lost its quorum or a node cannot wait for that, or for unsupported settings to be corrected, so its
-new nodes use a revision that it has already run. If that revision no longer starts, the operator tries the spec's
-image, which may have been changed for exactly that reason.
+An image may be impossible to pull, report no version or crash. In a healthy network, a rollout detects that and waits
+for an administrator to correct the spec. The same applies to settings that the CCF version does not support. A network
+that has lost its quorum or a node cannot wait, so its new nodes use the fallback: a revision that the network has
+already run.
+
+If the fallback no longer starts, the operator tries the spec's image, which may have been changed for exactly that
+reason.
 """
 
 from __future__ import annotations
@@ -91,8 +94,9 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
 def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
     """Return the previous revision if new nodes need its settings as well as its image, and otherwise None.
 
-    They do if the spec has failed, or if its settings have failed with the previous image or do not fit that image.
-    Changing only the image would not help in those cases.
+    They need the previous settings in three cases: the rollout of the spec has failed, the spec's settings have already
+    failed with the previous image, or those settings do not fit the previous image. Changing only the image would not
+    help in those cases.
     """
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
@@ -120,7 +124,8 @@ def _unsupported(context: ReadOnlyContext, spec: CCFNetworkSpec) -> tuple[Unsupp
 def _find_failure(context: ReadOnlyContext, runs: Revision, requested: Revision) -> FallbackFailure | None:
     """Return why the fallback revision fails now or failed earlier, or None if it has not failed.
 
-    If neither image can be pulled, the operator alternates between them, because a registry may recover.
+    `runs` is the fallback revision, and `requested` is the spec's. If neither image can be pulled, the failure is
+    cleared so that the operator alternates between them, because a registry may recover.
     """
     if _is_unavailable(context, runs):
         return FallbackFailure.IMAGE_UNAVAILABLE
@@ -137,7 +142,11 @@ def _find_failure(context: ReadOnlyContext, runs: Revision, requested: Revision)
 
 
 def _failure_before_image_change(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
-    """Return the fallback failure that may have led an administrator to change the image after a quorum loss."""
+    """Return how the fallback revision `runs` was failing when the spec's image changed, or None if it was not.
+
+    An administrator who changes the image after a quorum loss may do so because the previous image no longer works. The
+    failure lets the operator try the new image instead of falling back.
+    """
     attempt = context.status.attempt
     if attempt is None:
         return FallbackFailure.GIVES_UP if context.status.quorum.verdict is Verdict.LOST else None
@@ -168,8 +177,9 @@ def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
 
 
 def _joined(status: NetworkStatus) -> list[Revision]:
-    """Return the revisions of nodes that joined the network or recovered its ledger, newest first and crashed ones
-    last.
+    """Return the revisions of the nodes that joined the network or recovered its ledger.
+
+    The newest nodes come first, but nodes that crashed come after all others.
     """
     attempt = status.attempt
     recovered = {one.node for one in attempt.candidates if one.result in _RECOVERS} if attempt is not None else set()
@@ -229,8 +239,8 @@ def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:
 def _describe_failed_candidate(status: NetworkStatus, of: Revision) -> str | None:
     """Describe a candidate with this revision that failed to recover its ledger, or return None.
 
-    A failure counts only if the other candidates are not enough: none of them has recovered, or their ledgers may lack
-    transactions.
+    A failure counts only after all candidates have a result, and only if the recovery cannot continue without the
+    failed one. That is the case if no candidate has recovered, or if the recovery requires approval.
     """
     attempt = status.attempt
     if attempt is None or attempt.winner is not None or not all(one.result for one in attempt.candidates):

@@ -50,9 +50,10 @@ def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
 
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:
-    """Return the probe that computes the host data, if needed.
+    """Return the probe pod that hashes the application in the image, or None if no such probe is needed or possible.
 
-    Its pod and log stay until the members allow the code.
+    It is needed while CCF refuses the code of joiners that run without confidential hardware. The pod stays until the
+    members allow the code, because the operator reads the hash from its log.
     """
     if (
         not awaits_permission(context.status.join_failures, context.spec)

@@ -152,7 +152,11 @@ def rollout_with_progress(
 
 
 def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges) -> MembershipChanges:
-    """Trust the joiners that replace missing nodes immediately, and the surge node only as the rollout's next step."""
+    """Return `changes`, limited to the nodes that may be trusted or replaced in the rollout's next step.
+
+    Joiners that replace missing nodes are trusted immediately. The surge node, which is the extra node above
+    `spec.nodes`, is trusted only when it can safely replace an old node.
+    """
     trusted = observed.configs[-1].nodes
     missing = max(0, context.spec.nodes - len(trusted) + len(changes.ended))
     needed = changes.trust[:missing]
@@ -164,7 +168,11 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
 
 
 def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> bool:
-    """Return whether the join failures concern unwanted joiners, or a rollout that has been resumed."""
+    """Return whether the recorded join failures should be cleared.
+
+    If no node remains to be replaced, they are obsolete when no node is missing or the spec has changed since. During a
+    rollout, they are obsolete when an administrator resumes it after a failure.
+    """
     failures = context.status.join_failures
     if failures is None or left.goes_back:
         return False
@@ -214,9 +222,10 @@ def updated_rollout(
 
 
 def _applicable_rollout(context: ReadOnlyContext, old: Sequence[NodeRecord]) -> RolloutStatus | None:
-    """Return the recorded rollout, or None if the remaining nodes are replaced for an unrelated reason.
+    """Return the recorded rollout, or None if the `old` nodes are replaced for a reason unrelated to it.
 
-    If they all have the wanted revision already, a later failure must not count against that revision.
+    The reason is unrelated if that rollout changed the revision and all `old` nodes already have the wanted one, as in
+    a drain. They then get a new rollout, so that a failure to replace them does not count against the revision.
     """
     before, to = context.status.rollout, wanted_revision(context)
     if before is not None and all((made := revision_of(r)) is not None and made.is_same(to) for r in old):
@@ -282,9 +291,10 @@ def _stopped(failure: RolloutFailure) -> Event:
 def _without_old_nodes(
     context: ReadOnlyContext, observed: ServiceView, before: RolloutStatus | None, numbers: dict[str, int]
 ) -> tuple[RolloutStatus | None, list[Event]]:
-    """Complete the rollout once the last new node has caught up and the last removal is committed.
+    """Return the updated rollout and its events when no old node remains to be replaced.
 
-    Until then, the rollout can still fail.
+    The rollout is complete once the last new node has caught up and the last removal is committed. Until then, it can
+    still fail.
     """
     if before is None or before.phase is RolloutPhase.COMPLETE:
         return before, []

@@ -95,11 +95,12 @@ def nodes_to_replace(
 ) -> list[NodeRecord]:
     """Return the trusted nodes to replace, in order.
 
-    Unhealthy and disrupted nodes come first, because no other node can be spared until they are replaced. Nodes that
-    block a drain come next. The primary comes last, so that leadership changes only once. A disruption alone does not
-    select the primary, because its replacement would join through it and never contact another node.
+    `goes` selects the nodes. Disrupted nodes, which Kubernetes is about to terminate, are selected too. A disruption
+    alone does not select the primary, because its replacement would join through it and never contact another node.
 
     A node whose removal the operator member has proposed stays first, so that the members' ballots are not lost.
+    Unhealthy and disrupted nodes follow, because no other node can be spared until they are replaced. Nodes that block
+    a drain come next. The primary comes last, so that leadership changes only once.
     """
     trusted = observed.trusted
     proposed = proposed_by_operator_member(context.observation)

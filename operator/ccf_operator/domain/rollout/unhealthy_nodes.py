@@ -21,7 +21,7 @@ REPLACE_AGAIN_AFTER = timedelta(days=1)
 def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Unhealthy | None]]:
     """Yield each node that follows the primary, with its health problem or None.
 
-    Nothing new is known about other nodes.
+    Nodes that do not follow the primary are left out, because this reconcile has no new information about their health.
     """
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
@@ -55,7 +55,11 @@ def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node has been unhealthy for a long time and a replacement could do better."""
+    """Return whether a node has been unhealthy for a long time and a replacement could do better.
+
+    If the node itself replaced an unhealthy node, the cause is probably elsewhere, so it stays for
+    `REPLACE_AGAIN_AFTER`.
+    """
     last = context.status.rollout
     was_tried = (
         last is not None
@@ -69,9 +73,9 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Return the nodes with skewed clocks, but only if most clocks are correct.
+    """Return the nodes whose clocks a scrub found to be wrong, provided that most nodes have correct clocks.
 
-    Otherwise the operator's may be wrong.
+    Without that majority, the result is empty, because the operator's own clock may be the wrong one.
     """
     checks = [
         (record, check) for record in context.status.live_nodes() if (check := present_check(context.status, record))
@@ -83,7 +87,8 @@ def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
 def _continued(before: Unhealthy | None, found: Unhealthy | None, now: datetime) -> Unhealthy | None:
     """Return the health problem to record. The timer restarts if a lagging node has reduced its lag.
 
-    It restarts only after half of the time has passed, because each restart is a status write.
+    `before` is the recorded problem, and `found` is the current one. The timer is the problem's `since` field. It
+    restarts only after half of `REPLACED_AFTER` has passed, because each restart is a status write.
     """
     if before is None or found is None or before.reason is not found.reason:
         return found

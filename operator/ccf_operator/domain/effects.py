@@ -385,7 +385,7 @@ class ApplyIdentity(_Effect):
     """Apply the ConfigMap with the current and previous service certificates.
 
     `instead_of` is the identity that this reconcile observed in the ConfigMap. The operator does not overwrite an
-    identity that was published since then.
+    identity that was published since then, unless that identity has a lower recovery count.
     """
 
     instead_of: IdentityView | None = None

@@ -21,7 +21,10 @@ class NoProgress(Exception):
 
 
 class Activity:
-    """The current step and the time of the last progress. Worker threads write them, and another thread reads them."""
+    """Records the current step of a backup task and the time of its last progress.
+
+    Worker threads update both values. `run_with_deadline` reads them from another thread to detect a hang.
+    """
 
     def __init__(self, say: Say, clock: Callable[[], float] = time.monotonic) -> None:
         self._say, self._clock = say, clock

@@ -19,7 +19,10 @@ _RECREATE = "Create the Secret again with only the value in that key"
 
 
 def read_credentials(directory: Path) -> dict[str, str | None]:
-    """Return the credentials in a mounted Secret, named as the library expects them. Raise BadInput or OSError."""
+    """Return the credentials in a mounted Secret, under the names that the object store library expects.
+
+    Raises BadInput if a value is not valid, and OSError if a key is missing or cannot be read.
+    """
     key_id, secret = _value(directory, KEY_ID), _value(directory, SECRET_KEY)
     if _unquoted(key_id) != key_id:
         # `kubectl create secret --from-env-file` keeps quotes. A secret key can contain any character, so its quotes
@@ -45,7 +48,10 @@ def read_authorities(file: Path) -> str:
 
 
 def checked_region(region: str | None, endpoint: str | None) -> str:
-    """Return the region without surrounding white space, or the default. Raise BadInput."""
+    """Return the region without surrounding white space, or `us-east-1` if no region is set.
+
+    Raises BadInput if the value is not a valid region name.
+    """
     value = _trimmed(region or "") or "us-east-1"
     # Without an endpoint, the region becomes part of a host name. Other stores choose their own region names.
     if not re.fullmatch(r"[A-Za-z0-9._-]+" if endpoint is None else r"[ -~]+", value):
@@ -67,7 +73,7 @@ def checked_endpoint(endpoint: str) -> str:
 
 
 def checked_kms_key_id(key_id: str) -> str:
-    """Return the id of a KMS key without surrounding white space. Raise BadInput."""
+    """Return the ID of a KMS key without surrounding white space. Raises BadInput unless it is printable ASCII."""
     return _header_value(_trimmed(key_id), "s3.sseKMSKeyId", "Set it to the id or the ARN of the key")
 
 

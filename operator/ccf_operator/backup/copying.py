@@ -1,4 +1,7 @@
-"""Copies the ledger of a running node to backup storage, and uploads only the files that are not stored yet."""
+"""Copies the ledger of a running node to backup storage, and uploads only the files that are not stored yet.
+
+CCF stores the ledger in files called chunks. It appends to the last, open chunk, so only closed chunks are copied.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,10 @@ from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, su
 from ccf_operator.stage.volume_check import check_volume
 
 CHUNK_CLOSE_TIMEOUT = 30.0
-"""Seconds to wait for CCF to close the open chunk. Members may have to vote on the operator member's proposal first."""
+"""Seconds to wait for CCF to close the ledger chunk that it is writing, so that the backup can include that chunk.
+
+The operator member proposes a snapshot to close the chunk, and other members may have to vote on that proposal first.
+"""
 
 
 class _NotCopied(Exception):
@@ -126,7 +132,8 @@ def _make_backup(
     if not order.verify:
         return manifest, sent
     fetch = _repairing_fetch(volume, order.generation, store, say)
-    # The earlier listing wins, so a base file that changed since then does not count as verified.
+    # For files in both listings, use the entry from before the upload. If a file of the base backup was rewritten since
+    # then, the next backup sees the difference and verifies it again.
     listed = store.files() | stored
     with suppress(BackupDamaged):
         return with_checkpoint(manifest, read_back(fetch, manifest, base, scratch, say), base, listed), sent
@@ -145,12 +152,15 @@ def _make_backup(
 
 
 def _manifests(store: BackupStore) -> tuple[list[Manifest], dict[str, ValueError]]:
-    """Return all readable manifests, and the errors of the others by name."""
+    """Return the manifests of all readable backups, and the error for each unreadable one by backup name."""
     return _read(store.manifest_names(), store.manifest)
 
 
 def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[Manifest], dict[str, ValueError]]:
-    """Return the readable manifests and the errors by name. Skip a manifest that another copier just deleted."""
+    """Read each named manifest. Return those that are readable, and the error for each unreadable one by name.
+
+    A manifest that no longer exists is skipped, because another backup pod may have just deleted it.
+    """
     found, unreadable = [], dict[str, ValueError]()
     known: dict[StoredFile, StoredFile] = {}
     for name in names:
@@ -169,9 +179,10 @@ def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[M
 
 
 def _repairing_fetch(volume: Path, generation: int, store: BackupStore, say: Say) -> Fetch:
-    """Return a function that downloads a file, and first uploads it again if it is damaged or missing.
+    """Return a function that downloads a file from backup storage and repairs the stored copy if necessary.
 
-    Backups share files. Without this repair, every later backup would also be damaged.
+    If the stored copy is damaged or missing, the function uploads the file again from the volume. Backups share files,
+    so without this repair every later backup would also be damaged.
     """
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage)).committed
@@ -242,9 +253,10 @@ class _KnownFiles:
     def of(
         cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], base: Base, now: datetime
     ) -> _KnownFiles:
-        """Collect the reusable files.
+        """Return the stored files that a new backup can reuse instead of uploading them.
 
-        An unreferenced file counts only if it is recent, or retention could delete it.
+        A file that a manifest lists is reusable if its stored size matches. A file that no manifest lists is reusable
+        only if it was uploaded recently, because the retention policy could delete an older one during this backup.
         """
         oldest_first = sorted(manifests, key=lambda one: one.created_at)
         files = {(it.name, it.size, it.end): it for one in oldest_first for it in one.files}
@@ -312,13 +324,13 @@ def _apply_retention(
     now: datetime,
     say: Say,
 ) -> Iterator[str]:
-    """Expire old backups and yield their names. Then delete the files that no backup needs.
+    """Expire the backups that the retention policy no longer keeps, and yield their names. Then delete unneeded files.
 
-    One call expires at most as many backups as a report can list. A concurrent copier may rely on the files of an
-    expired backup, so those files get the same grace period as new files.
+    One call expires at most as many backups as the pod's report can list. The files of an expired backup are kept for
+    the period `GRACE`, because a backup that is running concurrently may be reusing them.
 
-    Raises StoreFailed. Raises BadManifest if a manifest is unreadable, because the files that it needs are then
-    unknown.
+    Raises StoreFailed if a storage request fails. Raises BadManifest or NewerFormat if a manifest is unreadable,
+    because the files that its backup needs are then unknown.
     """
     if newest.schedule is None or order.retention is None:
         return

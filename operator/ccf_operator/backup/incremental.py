@@ -37,10 +37,13 @@ NO_BASE = Base()
 def find_base(
     trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
 ) -> Base:
-    """Return the base from the manifest that the operator trusts, or NO_BASE if that backup is not usable.
+    """Return the base for an incremental backup, or NO_BASE if a full backup is needed.
 
-    The chunks in `ledger` must continue that backup. Its files must have been verified recently, and none of them may
-    have been deleted or rewritten since then. `stored` lists the files in backup storage by digest. Raises OSError.
+    `trusted` is the manifest of the earlier backup that the operator chose. That backup is usable only if `ledger`
+    starts with its chunks, it was fully verified within `FULL_VERIFICATION_INTERVAL`, and none of its files has been
+    deleted or rewritten since its verification.
+
+    `stored` lists the files in backup storage by digest. Raises OSError if a ledger file cannot be read.
     """
     if trusted is None:
         return NO_BASE
@@ -55,9 +58,10 @@ def find_base(
 def with_checkpoint(
     manifest: Manifest, verified: VerifiedLedger, base: Base, stored: Mapping[str, StoredObject]
 ) -> Manifest:
-    """Add a checkpoint to the manifest of a verified backup, so that the next backup can use it as its base.
+    """Return the manifest of a verified backup with a checkpoint added, so that the next backup can use it as its base.
 
-    `stored` must be a listing of the backup storage from before the verification.
+    The checkpoint is the state of the ledger verification after the last chunk. `stored` must be a listing of the
+    backup storage from before the verification, so that a file that changes later does not count as verified.
     """
     read_at = base.verified.read_at if base.chunks else manifest.created_at.timestamp()
     last = replace(verified, files=(), checkpoints=verified.checkpoints[-1:], read_at=read_at)

@@ -39,7 +39,10 @@ class BadManifest(ValueError):
 
 
 def _plain_name(name: str) -> str:
-    """Accept only the name of a committed ledger file or a complete snapshot, because a restore creates that file."""
+    """Return `name` if it is the plain file name of a committed ledger file or a complete snapshot.
+
+    Raises ValueError for any other name, such as a path, because a restore creates a file with this name.
+    """
     path = Path(name)
     file = ledger_file(path)
     if path.name != name or not ((file is not None and file.settled) or snapshot_file(path)):
@@ -83,9 +86,10 @@ class ServiceIdentity(_Model):
 
 
 def distinct_services(rows: Iterable[ServiceIdentity]) -> tuple[ServiceIdentity, ...]:
-    """Return each service once.
+    """Return the services in `rows` in order, without consecutive repeats of the same service.
 
-    A service appears again if a later chunk happens to start with its opening or with a renewal of its certificate.
+    The rows come from the first transaction of each ledger chunk. A service is repeated if a later chunk happens to
+    start with the transaction that opens the service or renews its certificate.
     """
     found: list[ServiceIdentity] = []
     for row in rows:
@@ -96,10 +100,13 @@ def distinct_services(rows: Iterable[ServiceIdentity]) -> tuple[ServiceIdentity,
 
 
 class Manifest(_Model):
-    """The description of a backup. `tx_id` is its last transaction, and `services` lists its writers, oldest first.
+    """The description of one backup: its files, and the ledger that they contain.
 
-    `checkpoint` is where the next incremental backup continues. `listing` is a digest of the storage listing from
-    before the files were verified (see `backup.incremental`). A restore and a full verification trust neither field.
+    `tx_id` is the last transaction in the backup. `services` lists the services that wrote the ledger, oldest first.
+
+    `checkpoint` is the verification state from which the next incremental backup continues. `listing` is a digest of
+    the files' sizes and modification times in storage before they were verified (see `backup.incremental`). A restore
+    and a full verification use neither field.
     """
 
     version: int = Field(default=_VERSION, ge=1, le=_VERSION)
@@ -140,7 +147,11 @@ def digest_manifest(manifest: Manifest) -> str:
 
 
 def _fields(content: bytes) -> dict[str, Any]:
-    """Parse the JSON once. When pydantic validates JSON text, it copies the whole input into each error."""
+    """Parse a manifest's JSON into a dictionary. Raises BadManifest unless it is a JSON object within the limits.
+
+    Parsing is separate from validation to save memory. When pydantic validates JSON text, it copies the whole input
+    into each error.
+    """
     try:
         check_json(content.decode("latin-1"), "it")  # brackets, commas and quotes are the same bytes in UTF-8
         fields = from_json(content)
@@ -154,7 +165,11 @@ def _fields(content: bytes) -> dict[str, Any]:
 
 
 def load(content: bytes, source: str = "the manifest") -> Manifest:
-    """Parse what `dump` wrote. Raises NewerFormat, which names `source`, or BadManifest for anything else."""
+    """Parse a manifest that `dump` wrote.
+
+    Raises NewerFormat if a later release wrote the manifest, and BadManifest if it is invalid. `source` is the name
+    that the NewerFormat message uses for the manifest.
+    """
     fields = _fields(content)
     stored_formats.BACKUP_MANIFEST.check(fields.get("version"), source)
     try:

@@ -155,7 +155,11 @@ class BackupStore:
         return digest
 
     def add_file(self, source: Path, digest: str, size: int) -> None:
-        """Upload a file under its digest. Raises OSError, or Corrupted without storing it if the digest differs."""
+        """Upload a file, and store it under the name `digest`.
+
+        Raises Corrupted, and stores nothing, if the content does not match the digest. Raises OSError if the file
+        cannot be read.
+        """
         path, pieces = f"{FILES}/{digest}", _pieces(source, digest)
         if size <= PART:
             self._put(source.name, b"".join(pieces), digest)
@@ -192,7 +196,10 @@ class BackupStore:
         self.throttle(target.stat().st_size)  # Wait after the download, because a slowly read response times out.
 
     def throttle(self, size: int) -> None:
-        """Wait as long as `size` bytes take at the rate limit. The wait counts as progress."""
+        """Wait until the rate limit allows `size` more bytes.
+
+        The wait counts as progress, so it cannot cause a timeout.
+        """
         for offset in range(0, size, PIECE):
             self._rate_limit.wait_for(min(PIECE, size - offset))
             self._advance()
@@ -202,7 +209,10 @@ class BackupStore:
         self._remove(f"{MANIFESTS}/{name}.json")
 
     def expire_manifest(self, manifest: Manifest) -> None:
-        """Move a backup's manifest to `expired/`. Its time there starts the grace period for the backup's files."""
+        """Expire a backup by moving its manifest to `expired/`.
+
+        The grace period for its files starts with this move.
+        """
         with _translate_errors(f"backup {manifest.backup}"):
             obstore.put(self._writer, f"{EXPIRED}/{manifest.backup}.json", dump(manifest))
         self.remove_manifest(manifest.backup)

@@ -116,7 +116,10 @@ def _list_names(names: Iterable[str]) -> str:
 
 
 def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: Say) -> Survey:
-    """Verify each chunk while the next ones download. Raises NotRestored, Corrupted, StoreFailed or OSError."""
+    """Download a backup's files to the directory `into`, verify them, and return the result of the verification.
+
+    Each ledger chunk is verified while the next ones download. Raises NotRestored, Corrupted, StoreFailed or OSError.
+    """
     chunks, began = chunk_files(manifest, into / LEDGER), time.time()
     snapshots = [into / SNAPSHOTS / one.name for one in manifest.snapshots]
     files = dict(zip((*(chunk.path for chunk in chunks), *snapshots), manifest.files, strict=True))
@@ -145,7 +148,10 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
 
 
 def _generation_manifest(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
-    """Return the manifest for generation 0, in the form that a node's `stage` container writes."""
+    """Return the content of the manifest file in the restored `gen-0` directory, which records where it came from.
+
+    The format is the same as in the generations that a node's `stage` init container creates.
+    """
     return {
         "version": VOLUME_LAYOUT.version,
         "network": {"name": manifest.network, "namespace": manifest.namespace, "uid": manifest.network_uid},

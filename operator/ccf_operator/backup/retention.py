@@ -13,10 +13,11 @@ GRACE = timedelta(days=1)
 
 
 def expired(manifests: Iterable[Manifest], newest: Manifest, retention: Retention) -> list[Manifest]:
-    """Return the backups that expire under `retention`, oldest first. Only the schedule of `newest` is affected.
+    """Return the backups that expire under `retention`, oldest first.
 
-    A backup never expires if it has data that `newest` lacks. That happens if a new service replaced its service, if a
-    restore lost some of its transactions, or if `newest` was copied from a node that lags behind.
+    Only backups from the same schedule as `newest` can expire, and only if `newest` contains all of their transactions.
+    An older backup can have transactions that `newest` lacks: if the network was recreated with a new ledger, if a
+    restore lost transactions, or if `newest` was copied from a node that lags behind.
     """
     of_ledger = [one for one in manifests if one.schedule == newest.schedule and _continues(newest, one)]
     kept = retention.kept({one.backup: one.created_at for one in of_ledger})

@@ -107,9 +107,10 @@ def verify(fetch: Fetch, manifest: Manifest, scratch: Path, say: Say) -> str | N
 
 
 def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: Say) -> VerifiedLedger:
-    """Verify the files that a backup adds to its base, and check that the ledger matches the manifest.
+    """Download and verify the files that a backup adds to its base, and check that the ledger matches the manifest.
 
-    `scratch` must contain no chunks, and none are left in it afterwards. Raises BackupDamaged, StoreFailed or OSError.
+    Return the verification state after the last chunk. `scratch` is the download directory. It must contain no chunks,
+    and none are left in it afterwards. Raises BackupDamaged, StoreFailed or OSError.
     """
     fetched: list[Path] = []
 
@@ -157,7 +158,10 @@ def chunk_files(manifest: Manifest, directory: Path) -> tuple[LedgerFile, ...]:
 
 
 def broken_chain(manifest: Manifest) -> str | None:
-    """Return a problem unless the chunks form one contiguous ledger. Verification would skip any other chunk."""
+    """Return an error message if the manifest's chunks do not form one contiguous ledger, or None if they do.
+
+    Verification reads only the contiguous chunks, so it would not notice damage in any other chunk.
+    """
     named = [file.path.name for file in chain(chunk_files(manifest, Path()))]
     is_contiguous = named == [chunk.name for chunk in manifest.chunks]
     return None if is_contiguous else "The manifest does not list one contiguous ledger from the first entry."
@@ -196,7 +200,10 @@ def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
 
 
 def contradiction(manifest: Manifest, survey: Survey, services: Sequence[ServiceIdentity]) -> str | None:
-    """Return how the manifest differs from the ledger, or None. Manifests are not signed, so the ledger decides."""
+    """Return a message that describes how the manifest differs from the verified ledger, or None if they agree.
+
+    The ledger is signed and the manifest is not, so the manifest is valid only if the ledger confirms it.
+    """
     if survey.last_signed is None:
         return f"The ledger has no signature, but the manifest says that it ends at {manifest.tx_id}."
     if survey.last_signed != manifest.tx_id:
@@ -209,7 +216,10 @@ def contradiction(manifest: Manifest, survey: Survey, services: Sequence[Service
 
 
 def unproven_snapshot(paths: Iterable[Path], survey: Survey) -> str | None:
-    """Return a problem for the first snapshot that the ledger has no matching evidence for. Raises OSError."""
+    """Return an error message for the first snapshot that the ledger does not confirm, or None if it confirms all.
+
+    CCF records the digest of each snapshot in the ledger, and calls that record evidence. Raises OSError.
+    """
     for path in paths:
         named = snapshot_file(path)
         if named is None or not is_proven(named, survey):

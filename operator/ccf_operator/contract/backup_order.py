@@ -1,4 +1,4 @@
-"""This module defines the orders for pods that copy, verify or restore a backup.
+"""This module defines orders: the parameters of a pod that copies, verifies or restores a backup.
 
 The operator passes an order as one JSON argument. An order contains no credentials. The pod reads those from a mounted
 Secret.
@@ -42,7 +42,10 @@ class Retention:
     keep_daily: int = 0
 
     def kept(self, made_at: Mapping[str, datetime]) -> set[str]:
-        """Return the names of the backups to keep, given their creation times. Only UTC days with a backup count."""
+        """Return the names of the backups to keep, given their creation times.
+
+        `keep_daily` counts UTC days, and skips the days on which no backup was created.
+        """
         newest_first = sorted(made_at, key=made_at.__getitem__, reverse=True)
         newest_of_day: dict[date, str] = {}
         for name in newest_first:
@@ -82,8 +85,10 @@ class CopyOrder:
 
 @dataclass(frozen=True)
 class VerifyOrder:
-    """An order to verify a backup. If `location` is None, the pod verifies the ledger of `generation` on its own
-    volume.
+    """An order to verify a backup.
+
+    If `location` is None, the backup is a VolumeSnapshot. The pod then mounts a volume that was created from that
+    snapshot, and verifies the ledger of `generation` on it.
     """
 
     location: Location | None

@@ -1,8 +1,8 @@
 """This module defines the names and paths in a node's containers and on its volume.
 
-The root of a volume holds one `gen-<n>` directory for each generation. `stage` mounts the root read-write and creates
-the directory. If the kubelet created it instead, a wrong subPath would look like an empty ledger. CCF mounts the root
-read-only, and mounts its own generation read-write by subPath.
+The root of a volume holds one `gen-<n>` directory for each generation. The init container `stage` mounts the root
+read-write and creates the node's directory. If the kubelet created that directory instead, a wrong subPath would look
+like an empty ledger. CCF mounts the root read-only, and mounts its own generation read-write by subPath.
 """
 
 from __future__ import annotations
@@ -15,13 +15,16 @@ SCANNERS = frozenset({SCANNER, "explorer"})
 """The current and the previous name of the container that scans a volume."""
 
 LEDGER, SNAPSHOTS, HISTORY = "ledger", "snapshots", "history"
-"""The directories of a generation. The node writes the first two. `history` holds the earlier committed ledger files.
+"""The directories of a generation.
+
+The node writes to `ledger` and `snapshots`. `history` holds the committed ledger files that precede the node's own.
 """
 
 INCOMING = "incoming.ignored"
 """The directory in `history` for files that a backfill has received but not yet verified.
 
-CCF ignores it because of its suffix. Any other location would be on a different mount, so files could not be moved.
+CCF ignores the directory because of its suffix. It must be inside `history`, because verified files are moved there by
+renaming them, which works only within one mount.
 """
 
 VERIFIED = "verified"
@@ -30,7 +33,10 @@ VERIFIED = "verified"
 STAGE_VOLUME = "/volume"
 """The read-write mount of the volume's root in the `stage` container."""
 WRITABLE = "/writable"
-"""The directory under which a scrubber mounts the parts of a volume that it can change, at their relative paths."""
+"""The directory under which a helper pod, such as a scrubber, mounts the parts of a volume that it may change.
+
+Each part has the same path relative to this directory as it has relative to the volume's root.
+"""
 VOLUME = "/ledger/volume"
 """The read-only mount of the volume's root in the `ccf` container."""
 CURRENT = "/ledger/current"
@@ -77,7 +83,10 @@ def in_config(file: str) -> str:
 
 
 def constitution_file(index: int) -> str:
-    """Return the ConfigMap key of a constitution file. It is numbered, because a user's file name could clash."""
+    """Return the ConfigMap key of a constitution file.
+
+    The key uses the file's index, because the name that the user chose could clash with another key in the ConfigMap.
+    """
     return f"constitution_{index}.js"
 
 

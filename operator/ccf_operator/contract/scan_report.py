@@ -1,4 +1,4 @@
-"""This module defines the report that `stage scan` writes about a volume.
+"""This module defines the report of `stage scan`, the command that finds out which ledger a volume holds.
 
 The report is one JSON object in the container's termination message.
 """
@@ -14,7 +14,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annot
 
 _MAX_PROBLEMS = 4
 _MAX_TEXT = 480
-"""The characters that the reported problems share."""
+"""The maximum total length of the reported problems, in characters. It is divided equally among them."""
 
 
 @dataclass(frozen=True)

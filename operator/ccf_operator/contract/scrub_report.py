@@ -26,11 +26,11 @@ class ScrubReport:
 
     `snapshots` is the number of snapshots, and `newest_snapshot` is the seqno of the newest one that was verified
     against the ledger. `proven_snapshots` and `unproven_snapshots` hold the seqnos of the newest few verified and
-    unverified snapshots, newest first. `generations_with_snapshots` holds the oldest few generations that precede the
-    ledger's own and still contain snapshots.
+    unverified snapshots, newest first. `generations_with_snapshots` lists the oldest few generations that still contain
+    snapshots although they are older than the generations of the current ledger.
 
-    `removed` lists the generations that any scrubber has emptied or begun to empty, because a scrubber that was killed
-    could not report them.
+    `removed` lists the generations that this or an earlier scrubber has emptied or begun to empty. Earlier removals are
+    included, because a scrubber that was killed could not report its own.
     """
 
     whole: bool

@@ -1,4 +1,7 @@
-"""This module defines the plan, a JSON file in which the operator tells `stage` how to prepare a node's volume."""
+"""This module defines the plan, a JSON file in which the operator tells `stage` how to prepare a node's volume.
+
+`stage` is the init container of a node's pod. It creates the node's generation before CCF starts.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ class BadPlan(ValueError):
 
 @dataclass(frozen=True)
 class Former:
-    """The last address and the ID of a node of the old service whose termination no kubelet has reported."""
+    """A node of the previous service that may still be running, because no kubelet has reported its termination.
+
+    Before a recovery, `stage` connects to this last known address to check whether the node with this ID responds.
+    """
 
     node: str
     node_id: str
@@ -37,15 +43,15 @@ class Former:
 class HistoryPlan:
     """The settings that let a node start from a snapshot instead of replaying or copying the ledger before it.
 
-    The snapshot must be at or after the seqno `least_snapshot`. If that is None, the node uses no snapshot.
+    The snapshot must be at or after the seqno `least_snapshot`. If `least_snapshot` is None, the node uses no snapshot.
 
-    The next fields apply to a joining node. `lineage` lists the generations of its volume that hold the ledger of the
-    service with the key `service`. That ledger is part of the joined ledger up to `until`, or up to its last committed
-    transaction if `until` is None. If `service` is None, an earlier service wrote the ledger, and it may not be part of
-    the joined ledger.
+    A joining node can reuse ledger files that are already on its volume. `lineage` lists the generations that hold
+    those files, and `service` is the key of the service that wrote them. They match the ledger of the joined service up
+    to `until`, or up to their last committed transaction if `until` is None. If `service` is None, an earlier service
+    wrote the files, and they may not match at all.
 
-    If `required` is true, the service rejects a node that starts before `least_snapshot`. `joins` is the key of the
-    joined service. `token` is shared with the pod that sends the missing ledger files.
+    If `required` is true, the joined service rejects a node that starts before `least_snapshot`. `joins` is the key of
+    the joined service. `token` authenticates the joining node and the pod that sends it the missing ledger files.
     """
 
     least_snapshot: int | None
@@ -67,9 +73,9 @@ class HistoryPlan:
     chunk_sources: tuple[str, ...] = ()
     """The nodes from which a backfill can fetch ledger files, in the order in which to try them."""
     compare_ms: int | None = None
-    """How long a candidate checks previously verified files for changes. A comparer pod checks the rest.
+    """Milliseconds that a candidate spends checking whether previously verified ledger files have changed.
 
-    If this is None, the candidate checks all files.
+    A separate comparer pod checks the remaining files. If this is None, the candidate checks all files.
     """
 
     def to_json(self) -> dict[str, Any]:
@@ -117,10 +123,15 @@ class StagePlan:
     configuration: tuple[str, ...] = ()
     former: tuple[Former, ...] = ()
     history: HistoryPlan | None = None
-    """If this is None, a node has only the files that it writes, and a candidate reads its older generations in place.
+    """How the node obtains a snapshot and the earlier ledger files.
+
+    If this is None, the node gets no history directory. A candidate then reads the ledger directly from the older
+    generations on its volume.
     """
     least_ledger_bytes: int | None = None
-    """The known minimum size of the ledger that a node joins. If this is None, `stage` does not check the disk space.
+    """A lower bound for the size of the ledger that the node joins, which `stage` compares with the free disk space.
+
+    If this is None, `stage` does not check the disk space.
     """
 
     @property

@@ -1,6 +1,7 @@
-"""This module defines the report that `stage` writes as its termination message: one JSON object of at most 3 KiB.
+"""This module defines the report of `stage`, the init container that prepares a node's volume.
 
-The kubelet keeps only the end of a message that is too long, which would not be valid JSON.
+The report is the container's termination message: one JSON object of at most 3 KiB. The limit is needed because the
+kubelet keeps only the end of a message that is too long, and that part would not be valid JSON.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ class ExitCode(IntEnum):
 
 @dataclass(frozen=True)
 class SurveyReport:
-    """A summary of what `ccf.ledger.survey` found in a ledger, small enough for a termination message.
+    """The result of reading and verifying a ledger (see `ccf.ledger.survey`), shortened for a termination message.
 
     `configurations` holds the CCF node IDs of the last consensus configurations, oldest first, and
     `configuration_seqnos` holds the seqno at which each was set.
@@ -103,8 +104,9 @@ class SurveyReport:
 
 @dataclass(frozen=True)
 class GenerationClaim:
-    """A generation that a node has claimed. The other fields come from its manifest, and are None if that is
-    unreadable.
+    """A generation on the volume that already belongs to a node.
+
+    The fields other than `generation` come from the generation's manifest file, and are None if that is unreadable.
     """
 
     generation: int
@@ -148,7 +150,10 @@ class Report:
     copied: tuple[str, ...] = ()
     claims: tuple[GenerationClaim, ...] = ()
     alive: tuple[str, ...] = ()
-    """The known names of nodes that are still writing to the volume, if that is why the volume was not read."""
+    """The nodes that are still writing to the volume, as far as their names are known.
+
+    This is set only if `stage` did not read the volume because of such nodes.
+    """
     snapshot: int | None = None
     """The seqno of the snapshot that the node starts from, or None if it replays or copies the entire ledger."""
     missing_bytes: int | None = None

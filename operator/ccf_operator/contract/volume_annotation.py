@@ -15,7 +15,10 @@ from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.stored_formats import PVC_ANNOTATION
 
 MAX_NUMBER = 10**9
-"""The maximum number of a generation, node or volume. The operator writes no larger one, which could break names."""
+"""The highest number that a generation, node or volume may have in the annotation.
+
+The operator never writes a higher number. One that was entered manually could make object names too long.
+"""
 
 
 class VolumeAnnotation(StatusModel):

@@ -1,1 +1,5 @@
-"""The controller watches Kubernetes objects and reconciles them: it observes, decides, writes the status and acts."""
+"""The controller watches Kubernetes objects and reconciles them.
+
+A reconcile observes the current state, decides what to do, writes the status, and then applies effects. An effect is
+one requested action, such as creating a pod or sending a proposal.
+"""

@@ -132,7 +132,7 @@ class Operator:
             await self._backups.close()
         if self._schedules is not None:
             await self._schedules.close()
-        # Release it now, because kopf's shutdown can wait seconds for the last node to answer.
+        # Release the Lease now and not when kopf exits, because kopf's shutdown can wait seconds for a node to answer.
         if self.leadership is not None:
             await self.leadership.give_back()
         if self._gateway is not None:
@@ -176,7 +176,10 @@ class Operator:
             self._schedules.on_schedule(raw)
 
     def listed(self) -> None:
-        """Record that a watch started with a list, which means that it may have missed earlier events."""
+        """Record that a watch has listed its objects.
+
+        A watch lists when it starts or restarts, so it may have missed earlier events.
+        """
         self.gaps.listed()
 
     def wake(self, namespace: str, network: str) -> None:

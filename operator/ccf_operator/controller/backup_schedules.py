@@ -25,7 +25,7 @@ from ccf_operator.render.scheduled_backup import scheduled_backup
 LONGEST_WAIT = 60.0
 """The longest interval between two reconciles of a schedule, in seconds."""
 WITHHELD_WAIT = 2.0
-"""Seconds between two checks whether schedules may be reconciled again."""
+"""Seconds between two checks of the CRD while a problem with it prevents schedules from being reconciled."""
 
 _log = logs.get(__name__)
 
@@ -37,7 +37,10 @@ class BackupSchedules:
     gateway: Gateway
     clock: Clock
     withheld: Callable[[], str | None] = lambda: None
-    """Returns the reason why schedules cannot be reconciled now, if any. The API server would drop their status."""
+    """Returns the problem with the CCFBackupSchedule CRD, or None if there is none.
+
+    Schedules are not reconciled while there is a problem, because the API server would drop fields of their status.
+    """
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("schedule"))
 
     def on_schedule(self, raw: Raw) -> None:
@@ -95,7 +98,8 @@ class BackupSchedules:
         if status != view.status:
             await self.gateway.write_backup_schedule_status(namespace, name, uid, to_wire(status))
         try:
-            # Delete backups with a VolumeSnapshot last. If one of those deletions is forbidden, all of them are.
+            # Delete backups with a VolumeSnapshot last. The operator may lack permission to delete VolumeSnapshots, and
+            # that error must not prevent the deletion of the other backups.
             for one in sorted(plan.delete, key=lambda one: one.status.snapshot_source is not None):
                 await self._delete(namespace, one)
         except Forbidden:
@@ -108,7 +112,10 @@ class BackupSchedules:
         return min(LONGEST_WAIT, max(1.0, until))
 
     async def _delete(self, namespace: str, backup: BackupRecord) -> None:
-        """Delete the VolumeSnapshot first, because the operator can find it only through the CCFBackup."""
+        """Delete an expired CCFBackup and its VolumeSnapshot, if it has one.
+
+        The VolumeSnapshot is deleted first, because the operator can find it only through the CCFBackup.
+        """
         found = None
         if backup.status.snapshot_source is not None:
             found = await self.gateway.get_volume_snapshot(namespace, backup.name)

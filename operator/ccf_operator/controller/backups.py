@@ -55,7 +55,10 @@ class Backups:
     clock: Clock
     metrics: Metrics = field(default_factory=Metrics)
     withheld: Callable[[], str | None] = lambda: None
-    """Returns the reason why backups cannot be reconciled now, if any. The API server would drop their status."""
+    """Returns the problem with the CCFBackup CRD, or None if there is none.
+
+    Backups are not reconciled while there is a problem, because the API server would drop fields of their status.
+    """
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
     _verifying: dict[str, str] = field(default_factory=dict)
     """Maps the UID of each backup that is being verified to the UID of its network."""
@@ -216,11 +219,14 @@ def _verify_request(raw: Raw) -> str | None:
 
 
 async def _seqno_to_await(network: NetworkStatus) -> int | None:
-    """Return the latest committed seqno if a snapshot will close its ledger chunk, or None otherwise.
+    """Return the seqno that a backup pod should wait for before it copies the ledger, or None if it should not wait.
 
-    The operator member proposes that snapshot. Without a usable member, this function requests it from the primary, if
-    its CCF version supports that. The seqno comes from the primary, because the high-water mark in the status can be a
-    minute old.
+    A backup includes only closed ledger files, and a snapshot makes CCF close the current file. If the network has a
+    usable operator member, that member proposes the snapshot. Otherwise this function requests one from the primary, if
+    its CCF version supports that. The result is None if no snapshot will be taken or the primary does not respond.
+
+    The seqno is the latest one that the primary has committed. The high-water mark in the status is not used, because
+    it can be a minute old.
     """
     member, primary = network.operator_member, primary_of(network)
     if primary is None or primary.pod_ip is None or primary.node_id is None:

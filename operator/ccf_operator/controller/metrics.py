@@ -190,7 +190,10 @@ class Metrics:
 
     @contextmanager
     def leading(self) -> Iterator[None]:
-        """Report this replica as the leader. On exit, drop the network metrics, which the next leader reports."""
+        """Report this replica as the leader within this context.
+
+        On exit, the metrics of all networks and backups are dropped, because the next leader reports them.
+        """
         self._leader.set(1)
         try:
             yield

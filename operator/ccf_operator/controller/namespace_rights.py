@@ -1,8 +1,11 @@
 """Keeps the operator's RoleBinding in a namespace for as long as the operator needs it.
 
-Deleting a namespace deletes all its objects concurrently, including that RoleBinding. Without it, the operator could
-not remove its finalizers from pods and networks. The chart therefore puts a finalizer on the RoleBinding. The operator
-removes it when no network or held pod is left, or immediately if only the RoleBinding is being deleted.
+Deleting a namespace deletes all its objects concurrently, including that RoleBinding. Without the RoleBinding, the
+operator could not remove its finalizers from pods and networks. The chart therefore puts a finalizer on the
+RoleBinding.
+
+If the namespace is being deleted, the operator removes that finalizer when no network and no pod with the operator's
+finalizer is left. If only the RoleBinding is being deleted, the operator removes the finalizer immediately.
 """
 
 from __future__ import annotations
@@ -44,7 +47,10 @@ class RoleBindingFinalizers:
             await asyncio.sleep(POLL_INTERVAL)
 
     async def let_go(self, namespace: str) -> bool:
-        """Remove the finalizer from a terminating RoleBinding that is no longer needed. Raises KubeError."""
+        """Remove the finalizer from the namespace's RoleBinding if the RoleBinding is terminating and no longer needed.
+
+        Return whether the finalizer was removed. Raises KubeError.
+        """
         found = await self.gateway.get_role_binding(namespace, self.binding)
         if found is None or not found["metadata"].get("deletionTimestamp"):
             return False

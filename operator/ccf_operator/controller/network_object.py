@@ -37,7 +37,10 @@ def is_deleting(raw: Raw) -> bool:
 
 
 def spec_of(raw: Raw) -> CCFNetworkSpec:
-    """Return the spec. Raises Unreadable, unless the object is being deleted: then a default spec is returned."""
+    """Return the parsed spec of a CCFNetwork. Raises Unreadable if it cannot be parsed.
+
+    If the object is being deleted, an unreadable spec gives a placeholder instead, so that the deletion can finish.
+    """
     try:
         return CCFNetworkSpec.model_validate(raw.get("spec") or {})
     except ValidationError as error:
@@ -53,10 +56,11 @@ def status_json(raw: Raw) -> dict[str, Any]:
 
 
 def status_of(raw: Raw) -> NetworkStatus:
-    """Return the status, or an empty status if the object has none yet.
+    """Return the parsed status of a CCFNetwork, or an empty status if the object has none yet.
 
-    Raises Unreadable, unless the object is being deleted. Treating an unreadable status as empty would start a second
-    service alongside the first.
+    Raises Unreadable if the status cannot be parsed, because treating it as empty would start a second service
+    alongside the first. If the object is being deleted, an unreadable status does count as empty, so that the deletion
+    can finish.
     """
     try:
         status = NetworkStatus.model_validate(status_json(raw))

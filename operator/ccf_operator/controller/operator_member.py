@@ -58,7 +58,7 @@ class _Unusable(Exception):
 
 @dataclass(frozen=True)
 class Recipient:
-    """The node that receives a message: its address, the node ID it must prove, and its service certificate (PEM)."""
+    """The node that receives a message: its address, its expected node ID, and its service certificate (PEM)."""
 
     host: str
     node_id: str
@@ -74,7 +74,7 @@ class OperatorMember:
     _refused: dict[str, str] = field(default_factory=dict)
 
     async def see(self, namespace: str, secret: str) -> OperatorMemberView:
-        """Return the member that the Secret describes. Problems are reported in the result and never raised."""
+        """Return the ID of the operator member in a Secret, or the reason why the Secret is unusable. Never raises."""
         refused = dict(self._refused)
         try:
             member = await self._member(namespace, secret)

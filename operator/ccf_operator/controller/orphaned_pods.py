@@ -1,8 +1,8 @@
-"""Removes the operator's finalizer from pods whose CCFNetwork no longer exists.
+"""Removes the operator's finalizer from pods whose CCFNetwork no longer exists. This is called releasing a pod.
 
-A network's loop removes the network's finalizer only after it has released every pod. However, an administrator can
-remove that finalizer manually, and a request to create a pod can arrive late. Garbage collection then deletes the pod,
-and this module releases it under the same rule as in a normal deletion.
+Normally, a network's loop releases every pod before it removes the finalizer of the CCFNetwork. However, an
+administrator can remove that finalizer manually, and a request to create a pod can arrive late. Garbage collection then
+deletes the pod, and this module releases it under the same conditions as in a normal deletion.
 """
 
 from __future__ import annotations

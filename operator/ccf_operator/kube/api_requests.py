@@ -77,7 +77,7 @@ def is_out_of_date(error: Exception) -> bool:
 
 
 class ApiRequests:
-    """Sends requests through a queue. Each has a timeout that starts when it leaves the queue.
+    """Sends requests to the API server through a `RequestQueue`. A request's timeout starts when it leaves the queue.
 
     Requests raise only `KubeError` (see `kube.errors`).
     """

@@ -10,16 +10,20 @@ from ccf_operator.model.digests import digest
 
 
 def with_digest(manifest: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the manifest with its digest as an annotation. The digest also reveals fields removed from a manifest."""
+    """Return a copy of the manifest with an annotation that holds the manifest's digest.
+
+    Comparing fields cannot detect that a field was removed from the manifest, but comparing the digest does.
+    """
     metadata = manifest["metadata"]
     annotations = {**(metadata.get("annotations") or {}), labels.APPLIED_DIGEST: digest(manifest)}
     return {**manifest, "metadata": {**metadata, "annotations": annotations}}
 
 
 def is_as_applied(existing: Mapping[str, Any], manifest: Mapping[str, Any]) -> bool:
-    """Return whether an object contains the whole manifest, and other managers have written only its status.
+    """Return whether applying the manifest again would change nothing.
 
-    The manifest must come from `with_digest`.
+    That is the case if the object has every value in the manifest, and other field managers have written only its
+    status. The manifest must come from `with_digest`.
     """
     writers = {
         one.get("manager") for one in existing["metadata"].get("managedFields") or () if not one.get("subresource")
@@ -28,9 +32,11 @@ def is_as_applied(existing: Mapping[str, Any], manifest: Mapping[str, Any]) -> b
 
 
 def _contains(found: object, wanted: object) -> bool:
-    """Compare only the wanted fields, because the API server adds defaults.
+    """Return whether `found` has every value in `wanted`.
 
-    `managedFields` alone is not enough, because it does not record a client that only removes a field.
+    Extra fields are ignored, because the API server adds defaults.
+
+    This comparison is needed in addition to `managedFields`, which does not record a client that only removes a field.
     """
     if isinstance(wanted, Mapping) and isinstance(found, Mapping):
         return all(_contains(found.get(key), value) for key, value in wanted.items())

@@ -136,7 +136,10 @@ class Definitions:
         )
 
     async def _schemas(self) -> dict[str, Any]:
-        """Return the schemas by kind, or none if access is denied. Dropped fields are still detected on writes."""
+        """Return the served schemas by kind, or an empty dictionary if the API server refuses the request.
+
+        Without the schemas, the operator still detects dropped fields when it writes a status.
+        """
         try:
             return await self.gateway.served_schemas()
         except Unavailable:

@@ -252,8 +252,8 @@ class Gateway(ApiRequests):
     async def list_claims(self, namespace: str, network: str) -> list[Raw]:
         """Return all PVCs that have the network's label, including those of an earlier network with the same name.
 
-        The managed-by label is ignored. If a ledger were overlooked, the operator would start a new service alongside
-        it.
+        A PVC does not need the managed-by label to be listed. If the operator overlooked an existing ledger, it would
+        start a new service instead of recovering that ledger.
         """
         selector = labels.to_selector({labels.NETWORK: network})
         return await self._list("v1", "PersistentVolumeClaim", namespace, selector)
@@ -339,7 +339,10 @@ class Gateway(ApiRequests):
         return {name: machine for name, machine in zip(wanted, found, strict=True) if machine is not None}
 
     async def get_role_binding(self, namespace: str, name: str) -> Raw | None:
-        """Return the RoleBinding, or None if it does not exist. Raises Forbidden for any but the operator's own."""
+        """Return the RoleBinding, or None if it does not exist.
+
+        Raises Forbidden for any RoleBinding except the one that grants the operator its permissions.
+        """
         return await self._get(_RBAC, "RoleBinding", namespace, name)
 
     async def list_managed_pods(self, namespace: str) -> list[Raw]:
@@ -347,7 +350,7 @@ class Gateway(ApiRequests):
         return await self._list("v1", "Pod", namespace, labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER}))
 
     async def get_lease(self, namespace: str, name: str) -> Raw | None:
-        """Return the Lease, or None if it does not exist. Raises Forbidden for any but the operator's own."""
+        """Return the Lease, or None if it does not exist. Raises Forbidden for any Lease except the operator's own."""
         return await self._get(_COORDINATION, "Lease", namespace, name)
 
     # Writes

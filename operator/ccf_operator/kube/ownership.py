@@ -55,7 +55,7 @@ def config_digest(raw: Mapping[str, Any]) -> str | None:
 def has_different_digest(existing: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
     """Return whether an existing object has a different spec digest or configuration digest than the wanted one.
 
-    A missing digest counts as a match, because a previous operator release created that object.
+    A digest that the existing object lacks counts as a match, because previous operator releases did not record it.
     """
     return any(of(existing) not in (None, of(wanted)) for of in (spec_digest, config_digest))
 

@@ -1,4 +1,4 @@
-"""Converts the API server's JSON into the views that decisions use.
+"""Converts the API server's JSON into views: small objects with only the fields that the operator's decisions use.
 
 These functions are pure. A missing field gives an empty value and never an error, because anything that the kubelet has
 not reported is unknown.
@@ -105,7 +105,10 @@ def _address(status: Mapping[str, Any]) -> str | None:
 
 
 def pod_view(raw: Mapping[str, Any]) -> PodView:
-    """Return the view of a pod. Injected containers never count as evidence that the node is running or has exited."""
+    """Return the view of a pod.
+
+    Containers that a webhook injected are listed separately, so their state is never mistaken for that of the CCF node.
+    """
     metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
     scheduled = _condition(status, "PodScheduled")
     unschedulable = None
@@ -300,7 +303,10 @@ def event_view(raw: Mapping[str, Any]) -> EventView | None:
 
 
 def volume_snapshot_view(raw: Mapping[str, Any]) -> VolumeSnapshotView:
-    """Return the view of a VolumeSnapshot. A driver that does not know the restore size reports 0."""
+    """Return the view of a VolumeSnapshot.
+
+    A restore size of 0 becomes None, because a CSI driver reports 0 if it does not know the size.
+    """
     metadata, status = raw["metadata"], raw.get("status") or {}
     size = str(status.get("restoreSize") or 0)
     return VolumeSnapshotView(

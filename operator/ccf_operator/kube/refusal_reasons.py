@@ -1,7 +1,7 @@
-"""Maps an API server error to an obstacle reason, by its message or otherwise by its status.
+"""Maps an API server error to the reason that the status shows for a blocked action (`ObstacleReason`).
 
-The patterns match messages from kube-apiserver's admission webhooks, its quota, Pod Security and validating policy
-plugins, its authorizer, and etcd (Kubernetes 1.30 to 1.34).
+The error's message is matched first, then its HTTP status. The patterns match messages from kube-apiserver's admission
+webhooks, its quota, Pod Security and validating policy plugins, its authorizer, and etcd (Kubernetes 1.30 to 1.34).
 """
 
 from __future__ import annotations

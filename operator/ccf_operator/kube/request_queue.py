@@ -1,10 +1,11 @@
 """Limits concurrent requests to the API server, and gives low-priority work only a small share of them.
 
-A request's timeout starts when it leaves the queue, so waiting is never mistaken for an API server failure. A thousand
-networks that cannot start delay each other, but never a network that is recovering.
+A request's timeout starts when it leaves the queue, so waiting is never mistaken for an API server failure. Networks
+that cannot start have low priority. A thousand of them delay each other, but never a network that is recovering.
 
-After a Retry-After response, background work pauses for that time. A reconcile obeys only the responses to its own
-requests, because other reconciles are waiting for its turn. Lease renewal does not pause either.
+After any response with Retry-After, all background requests pause for that time. A reconcile does not pause for
+responses to other tasks' requests, because it would hold up the reconciles that are queued behind it. Lease renewal
+does not pause either.
 """
 
 from __future__ import annotations

@@ -19,8 +19,11 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
 
 CACHE_MAX_AGE = 24 * 3600.0
-"""Seconds after which a cached object must be confirmed again. An empty list has no events, so the cache cannot detect
-it."""
+"""Seconds after which a cached object must be checked with the API server again.
+
+This covers a watch that restarts after all of its objects were deleted. Its list is then empty and produces no events,
+so the cache cannot detect the restart.
+"""
 
 _Key = tuple[str | None, str]
 """The namespace, or None for a cluster-scoped kind, and the name."""

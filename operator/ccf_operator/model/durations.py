@@ -44,5 +44,8 @@ class Duration(timedelta):
 
 
 def milliseconds(length: timedelta) -> int:
-    """Return a duration in whole milliseconds, for `<n>ms` in CCF's configuration. CCF writes minutes as `min`."""
+    """Return a duration in whole milliseconds.
+
+    CCF's configuration gets durations as `<n>ms`, because its units differ from the spec's, such as `min` for `m`.
+    """
     return length // timedelta(milliseconds=1)

@@ -1,7 +1,8 @@
 """The versions of the formats that this project stores, and the check that every reader of them uses.
 
-A rollback, or a member's older plugin, can meet data that a later release wrote. Such data may look valid and mean
-something else, so a reader checks the version before it interprets or changes anything.
+After a rollback of the operator, or if a member uses an older plugin, a program can read data that a later release
+wrote. Such data may look valid but mean something else, so a reader checks the version before it interprets or changes
+anything.
 """
 
 from __future__ import annotations

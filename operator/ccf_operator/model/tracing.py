@@ -1,4 +1,7 @@
-"""Sends OpenTelemetry traces to a collector. Until `configure` runs, tracing is off and nothing of it is imported."""
+"""Sends OpenTelemetry traces to a collector.
+
+Until `configure` runs, tracing is off and the OpenTelemetry libraries are not imported.
+"""
 
 from __future__ import annotations
 

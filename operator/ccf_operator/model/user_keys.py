@@ -61,7 +61,10 @@ _load_unchecked_key = partial(serialization.load_der_private_key, password=None,
 
 
 def read_certificates(content: bytes | str, name: str) -> list[x509.Certificate]:
-    """Return the distinct certificates in a file, in order, and at least one. Raise BadInput, which mentions `name`."""
+    """Return the distinct certificates in a file, in order.
+
+    Raises BadInput if the file has no certificate or a damaged one. `name` is what the error message calls the file.
+    """
     ders = _ders(content, name, _Kind.CERTIFICATE)
     return [_parse(x509.load_der_x509_certificate, der, name, _Kind.CERTIFICATE) for der in ders]
 
@@ -95,7 +98,7 @@ def read_encryption_public_key(content: bytes | str, name: str) -> rsa.RSAPublic
 
 
 def read_private_keys(content: bytes | str, name: str) -> list[PrivateKeyTypes]:
-    """Return the private keys in a file, in order, and at least one. Raise BadInput."""
+    """Return the private keys in a file, in order. Raises BadInput if there is none, or one is damaged or encrypted."""
     load = partial(serialization.load_der_private_key, password=None)
     return [_parse(load, der, name, _Kind.PRIVATE_KEY) for der in _ders(content, name, _Kind.PRIVATE_KEY)]
 
@@ -168,7 +171,10 @@ def private_key_pem(key: PrivateKeyTypes) -> str:
 
 
 def _ders(content: bytes | str, name: str, kind: _Kind) -> list[bytes]:
-    """Return the distinct items of one kind, and at least one."""
+    """Return the DER encodings of the distinct items of one kind in a file.
+
+    Raises BadInput if the file has no such item, or if one is encrypted.
+    """
     raw = as_bytes(content)
     items = list(_items(raw))
     wanted = [item for item in items if item.kind is kind]
@@ -200,7 +206,10 @@ def _damaged(name: str, kind: _Kind) -> BadInput:
 
 
 def _try(function: Callable[..., Any], *arguments: object) -> Any:
-    """Return the result, or None if the library rejects the input. Its errors can quote the input."""
+    """Call `function` and return its result, or None if the cryptography library rejects the input.
+
+    The library's error is discarded, because it can quote the input, which may be a private key.
+    """
     try:
         with warnings.catch_warnings(action="ignore"):
             return function(*arguments)

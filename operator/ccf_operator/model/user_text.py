@@ -43,9 +43,10 @@ class BadInput(ValueError):
 
 
 def decode_text(content: bytes | str, name: str) -> str:
-    """Return the text without a byte order mark and with LF line endings. Raise BadInput, which mentions `name`.
+    """Decode UTF-8, UTF-16 or UTF-32 text, and return it without a byte order mark and with LF line endings.
 
-    A single-byte encoding such as Latin-1 is refused, because nothing in the file says which one it is.
+    Raises BadInput for any other content. `name` is what the error message calls the input. A single-byte encoding such
+    as Latin-1 is refused, because nothing in the file identifies the encoding.
     """
     raw = as_bytes(content)
     encoding = _encoding(raw)
@@ -109,7 +110,7 @@ def parse_json(text: str, name: str) -> Any:
 
 
 def too_large(error: limits.LimitExceeded) -> BadInput:
-    """Return the refusal for an input that is past a limit."""
+    """Convert the error for an input that exceeds a limit to a BadInput that tells the user what to do."""
     return BadInput(str(error), "Check that it is the right file, or make it smaller")
 
 

@@ -117,9 +117,10 @@ def backup_snapshot(network: NetworkRef, volume: str, backup: BackupOrder) -> di
 def verifier_pod(
     spec: CCFNetworkSpec, network: NetworkRef, image: str, name: str, backup: BackupOrder, restore_size: str | None
 ) -> dict[str, Any]:
-    """Return the pod that verifies a backup.
+    """Return the pod that verifies a backup. It does not mount the volume of any node.
 
-    It mounts no node's volume. `restore_size` is the VolumeSnapshot's size.
+    If the backup is a VolumeSnapshot, the pod mounts a temporary volume that is created from it. `restore_size` is the
+    size that this volume needs, if it is known.
     """
     destination, source = backup.spec.destination, backup.status.snapshot_source
     order = VerifyOrder(
@@ -163,7 +164,10 @@ def _scratch_volume(spec: CCFNetworkSpec) -> Volume:
 
 
 def _snapshot_volume(name: str, size: str, storage_class: str | None) -> Volume:
-    """Return an ephemeral volume with a VolumeSnapshot's content. The operator has no permission to delete a PVC."""
+    """Return an ephemeral volume with a VolumeSnapshot's content.
+
+    Kubernetes deletes an ephemeral volume's PVC with the pod. The operator has no permission to delete a PVC itself.
+    """
     wanted = {
         "accessModes": ["ReadWriteOnce"],
         "resources": {"requests": {"storage": size}},
@@ -174,9 +178,10 @@ def _snapshot_volume(name: str, size: str, storage_class: str | None) -> Volume:
 
 
 def restored_claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str) -> dict[str, Any]:
-    """Return the PVC for a restore.
+    """Return the PVC onto which a backup is restored.
 
-    It has no network labels until the restore is complete, so no partial data is used.
+    The PVC gets the network's label only after the restore is complete. Until then the operator does not treat it as
+    one of the network's volumes, so it never recovers from partial data.
     """
     manifest = claim(spec, network, volume, "")
     manifest["metadata"] |= {"labels": {labels.NAME: "ccf", labels.MANAGED_BY: labels.FIELD_MANAGER}, "annotations": {}}

@@ -38,7 +38,10 @@ FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
 """The features of the operator interface. The operator triggers snapshots by time and to close a chunk for a backup."""
 
 LARGEST_SNAPSHOT = "10GB"
-"""The largest snapshot that a backup node fetches. It matches CCF's default for joiners, as 200MB is soon too small."""
+"""The size limit for a snapshot that a backup (non-primary) node fetches from another node.
+
+CCF's default of 200MB is too small for a growing service, so this uses CCF's default limit for joiners instead.
+"""
 
 
 @cache
@@ -63,9 +66,11 @@ def config_json(order: NodeOrder) -> str:
 
 
 def share_snapshots(configuration: dict[str, Any], version: CCFVersion, peers: Collection[CCFVersion]) -> None:
-    """Enable the file-serving features that all nodes support, and let backup nodes fetch snapshots from other nodes.
+    """Change `configuration` so that nodes can fetch snapshots and ledger files from each other.
 
-    A node verifies its peer with the service certificate, so the service must endorse the interface (CCF facts §14.3).
+    Only the features that this node and all `peers` support are enabled. Backup (non-primary) nodes fetch snapshots
+    through an interface that the service endorses, because they verify it with the service certificate (CCF facts
+    §14.3).
     """
     for name, interface in configuration["network"]["rpc_interfaces"].items():
         if "enabled_operator_features" not in interface:
@@ -150,10 +155,11 @@ def _accepted_endpoints(closed: list[str] | None) -> dict[str, list[str]]:
 
 
 def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
-    """Return the `identity_history_fetch` settings. A node that needs a backfill must retry until that is complete.
+    """Return the `identity_history_fetch` settings, with practically unlimited retries if the node needs a backfill.
 
-    Since 7.0.4, CCF stops looking for earlier service identities after ten seconds by default. The node can then never
-    prove transactions from before the last recovery (CCF #7922).
+    CCF looks for earlier service identities in the old ledger files, which arrive only with the backfill. Since 7.0.4,
+    it stops looking after ten seconds by default. The node can then never prove transactions from before the last
+    recovery (CCF #7922).
     """
     given, history = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval"), order.record.history
     return {**given, "max_attempts": 10**9} if history is not None and history.backfill else given
@@ -174,7 +180,10 @@ def _milliseconds(duration: Duration | None) -> int | None:
 
 
 def _explicit_settings(part: ApiModel | None, *without: str) -> dict[str, Any]:
-    """Return the non-default fields of a spec section. Their names match CCF's keys, except for those in `without`."""
+    """Return the non-default fields of a spec section as CCF settings, omitting the fields named in `without`.
+
+    The field names are used unchanged, because they match CCF's configuration keys.
+    """
     if part is None:
         return {}
     return part.model_dump(mode="json", by_alias=False, exclude_defaults=True, exclude=set(without))

@@ -84,7 +84,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
 
 
 def _former(node: NodeRecord) -> Iterator[Former]:
-    """Yield each address at which a former node may present its key.
+    """Yield the addresses at which `stage` checks whether a node of the previous service is still running.
 
     Both ports are needed. A NetworkPolicy may block the operator interface, and the join interface opens only after the
     service endorses the node (CCF facts §1).

@@ -19,10 +19,17 @@ from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.pod import TERMINATION_LOG, confined, pod_security
 
 RESOURCES = {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"cpu": "2", "memory": "256Mi"}}
-"""The requests are small because the Kubernetes node may be full. ResourceQuotas require requests and limits."""
+"""The default CPU and memory of a helper pod.
+
+The requests are small because the pod may have to run on a Kubernetes node that is nearly full. Both requests and
+limits are set, because a ResourceQuota can require them.
+"""
 
 CORDONED = {"operator": "Exists", "effect": "NoSchedule"}
-"""Lets a helper pod run on a cordoned Kubernetes node, because a drain may be waiting for its result."""
+"""The toleration that lets a helper pod run on a cordoned Kubernetes node.
+
+The pod must run there, because a drain may be waiting for its result.
+"""
 
 
 @dataclass(frozen=True)
@@ -104,7 +111,10 @@ def ledger_volume(claim: str, writable: Sequence[str] = ()) -> Volume:
 
 
 def read_only_ledger_volume(claim: str) -> Volume:
-    """Return a ledger PVC that is itself read-only, so that SELinux does not relabel the files of a running node."""
+    """Return a ledger volume with `readOnly` set on the PVC reference, and not only on the mount.
+
+    This keeps SELinux from relabeling the files of a running node.
+    """
     source = {"persistentVolumeClaim": {"claimName": claim, "readOnly": True}}
     return Volume("ledger", source, [read_only(layout.STAGE_VOLUME)])
 

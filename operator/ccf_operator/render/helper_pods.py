@@ -33,7 +33,10 @@ _PLAN = ("--plan", layout.in_config(layout.STAGE_FILE))
 
 
 def image_probe_pod(spec: CCFNetworkSpec, network: NetworkRef, probe: ProbeImage) -> dict[str, Any]:
-    """Return the pod that runs the node's command with `--version`, or the probe's command. It mounts nothing."""
+    """Return the pod that inspects the network's image. It mounts no volumes.
+
+    The pod runs `probe.command` if that is set. Otherwise it runs the node's command with `--version`.
+    """
     container: dict[str, Any] = {
         "name": layout.CCF,
         "image": spec.image,
@@ -141,11 +144,14 @@ def scrubber_pod(
     prune: Collection[int] = (),
     at_least: TxID | None = None,
 ) -> dict[str, Any]:
-    """Return the pod that verifies the ledger of a running node. `peers` are `host:port` addresses to fetch snapshots.
+    """Return the pod that verifies the ledger of a running node and deletes unneeded files from its volume.
 
-    The pod can write its verification record. It can delete snapshots of the node and, for a recovered node, of the
-    earlier generations in `lineage`. If the ledger reaches `at_least`, it also deletes the snapshots of the generations
-    `prune` and empties the generations `remove`. Everything else is read-only.
+    `whole` makes the pod read the ledger from its first entry. `peers` are the `host:port` addresses from which it can
+    fetch snapshots.
+
+    The pod can record what it has verified. It can delete the node's snapshots and, for a recovered node, those of the
+    earlier generations in `lineage`. If the ledger reaches the TxID `at_least`, the pod also deletes the snapshots of
+    the generations in `prune`, and empties the generations in `remove`. The rest of the volume is read-only.
     """
     ancestors = [number for number in lineage if number < record.generation and record.command is Command.RECOVER]
     snapshots = [

@@ -15,7 +15,10 @@ def owned_metadata(
     labels: Mapping[str, str] | None = None,
     annotations: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """Return metadata for an object that is deleted with its network. The network's labels and annotations win."""
+    """Return the metadata of an object that the CCFNetwork owns, and that is therefore deleted with it.
+
+    The network's own labels and annotations override those in `labels` and `annotations` that have the same key.
+    """
     return {
         "name": name,
         "namespace": network.namespace,

@@ -1,8 +1,11 @@
 """Renders the NetworkPolicy that controls access to each port of a network's pods.
 
-CCF does not authenticate requests to the operator interface, which can remove nodes, or requests for snapshots (CCF
-facts §1). Candidates may connect to the remaining nodes of the previous service. Those nodes reject them because of
-their keys, and `stage` needs the connection to detect whether one is still running.
+The policy is needed because CCF does not authenticate requests for snapshots, or requests to the operator interface,
+which can remove nodes (CCF facts §1).
+
+The policy does not separate recovery candidates from the remaining nodes of the previous service. Those nodes reject a
+candidate anyway, because it has different keys. The candidate's `stage` init container also needs to connect to them,
+to detect whether one is still running.
 """
 
 from __future__ import annotations

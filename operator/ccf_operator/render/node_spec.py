@@ -50,14 +50,20 @@ class NodeOrder:
     possibly_opened: tuple[int, ...] = ()
     """The generations of failed attempts on a `Recover` node's volume, which `stage` must also inspect."""
     former: tuple[NodeRecord, ...] = ()
-    """The nodes whose termination no kubelet reported. A `Recover` node starts only if none writes or responds."""
+    """The earlier nodes whose termination no kubelet has reported.
+
+    A `Recover` node starts only if none of them still writes to the volume or responds to a connection.
+    """
 
     history_token: str = ""
     """The token with which a joiner and the sender of its ledger history authenticate each other."""
     snapshot_sources: tuple[str, ...] = ()
     """`host:port` of the nodes that a joiner may fetch a snapshot from."""
     chunk_sources: tuple[str, ...] = ()
-    """The addresses to backfill the volume from. The join target is last, because it is the busiest."""
+    """The addresses of the nodes to backfill the volume from.
+
+    The node through which this node joins is last, because it is the busiest.
+    """
 
     ccf_version: CCFVersion | None = None
     """The CCF version in the node's image, or None if it is unknown."""
@@ -171,7 +177,10 @@ def _check_version(spec: CCFNetworkSpec, version: CCFVersion | None) -> None:
 
 
 def _file_server_address(record: NodeRecord) -> str:
-    """Return the node's IP address and port. DNS may not resolve the name of a new or terminating pod."""
+    """Return the `ip:port` address at which a node serves snapshots and ledger files.
+
+    The address uses the IP, because DNS may not resolve the name of a new or terminating pod.
+    """
     return names.authority(record.pod_ip or "", record.join_port or names.OPERATOR_PORT)
 
 
@@ -181,7 +190,11 @@ def _reported_version(record: NodeRecord) -> CCFVersion:
 
 
 def _may_still_write(record: NodeRecord) -> bool:
-    """Return whether a node's termination was only inferred or declared, and its ID and address are known."""
+    """Return whether a node that counts as terminated could still be running, and can be contacted to check that.
+
+    It could be running if its termination was inferred or declared, and not reported by a kubelet. Contacting it
+    requires its node ID and its IP address.
+    """
     ended = record.ended
     inferred = ended is not None and ended.evidence is not TerminationEvidence.CONTAINER_TERMINATED
     return inferred and record.node_id is not None and record.pod_ip is not None

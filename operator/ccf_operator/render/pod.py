@@ -33,7 +33,10 @@ kubelet's, and exits on SIGHUP (CCF facts §10, §14.6).
 """
 
 _ALLOWED_SECURITY_FIELDS = {"seccomp_profile", "app_armor_profile", "supplemental_groups_policy"}
-"""The fields of `spec.pods.securityContext` that are applied. Its other fields exist only so that they are rejected."""
+"""The fields of `spec.pods.securityContext` that are copied to the pod.
+
+The API declares the other fields only so that validation can reject them.
+"""
 
 _TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
 _HOST = "kubernetes.io/hostname"

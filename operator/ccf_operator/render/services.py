@@ -28,7 +28,11 @@ def client_service(network: NetworkRef) -> dict[str, Any]:
 
 
 def nodes_service(network: NetworkRef) -> dict[str, Any]:
-    """Return the headless Service. It also publishes pending and recovering nodes, which peers need (CCF facts §11)."""
+    """Return the headless Service that gives each node its DNS name.
+
+    It also publishes pods that are not ready, because other nodes must reach a node that is still joining or recovering
+    (CCF facts §11).
+    """
     return _service(
         network,
         names.nodes_service(network.name),

@@ -1,1 +1,1 @@
-"""The last step of a reconcile: applying the effects, after the status has been written."""
+"""The last step of a reconcile: applying its effects (the requested actions), after the status has been written."""

@@ -1,4 +1,4 @@
-"""Safety checks that the executor runs immediately before it applies an effect.
+"""Safety checks that the executor runs immediately before it applies an effect (an action that a reconcile requested).
 
 An effect can run long after the reconcile that requested it, for example if the operator was paused. These checks read
 the current state from the API server, and raise an exception if the effect is no longer safe.
@@ -35,14 +35,21 @@ class VolumeWouldBeDeleted(Exception):
 
 
 async def check_config_digest(gateway: Gateway, namespace: str, pod: str, config_map: Mapping[str, Any]) -> None:
-    """Raise SpecMismatch if the pod was rendered with different ConfigMap content. A pod mounts by name only."""
+    """Raise SpecMismatch if the pod exists and was rendered for a ConfigMap with different content than `config_map`.
+
+    A pod refers to its ConfigMap only by name, so it would otherwise start with files that were not meant for it.
+    """
     found = await gateway.get_pod(namespace, pod)
     if found is not None and config_digest(found) not in (None, config_digest(config_map)):
         raise SpecMismatch(f"Pod {pod} already exists with a different configuration.")
 
 
 async def check_volume_survives(gateway: Gateway, observation: Observation, pod: str) -> None:
-    """Raise VolumeWouldBeDeleted if the pod holds a terminating PVC whose PersistentVolume is not retained."""
+    """Raise VolumeWouldBeDeleted if removing the pod's finalizer would let Kubernetes delete the pod's ledger.
+
+    That is the case if the pod's PVC is terminating and its PersistentVolume is not retained. The check is skipped if
+    the whole namespace is being deleted.
+    """
     observed = observation.pods.get(pod)
     volume = observed.volume if observed is not None else None
     if volume is None or observation.namespace_terminating:
@@ -60,7 +67,10 @@ async def check_volume_survives(gateway: Gateway, observation: Observation, pod:
 
 
 def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapping[str, Any]) -> None:
-    """Raise NotRenderable if an existing PVC has a different `dataSource`, because that field is immutable."""
+    """Raise NotRenderable if the PVC for a restore already exists with a different `dataSource` than `wanted`.
+
+    The field is immutable, so the user must delete the PVC before the restore can continue.
+    """
     if existing is not None and existing["spec"].get("dataSource") != wanted["spec"].get("dataSource"):
         pod = names.restorer(network.name, network.uid)
         objects = f"pod/{pod}", f"pvc/{wanted['metadata']['name']}"
@@ -71,9 +81,10 @@ def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapp
 async def check_no_second_service(
     gateway: Gateway, namespaces: Sequence[str], observation: Observation, origin: LedgerOrigin
 ) -> None:
-    """Raise NotRenderable if another network continues the same ledger, and either network restores a backup.
+    """Raise NotRenderable if another CCFNetwork already continues the ledger that `origin` identifies.
 
-    If `namespaces` is empty, the check covers the whole cluster.
+    Two services must not continue the same ledger. Another network is checked only if it or this network has
+    `spec.restore`. If `namespaces` is empty, the check covers the whole cluster.
     """
     for namespace in namespaces or (None,):
         for raw in await gateway.list_networks(namespace):
@@ -99,10 +110,10 @@ async def check_no_second_service(
 def status_unchanged(
     gateway: Gateway, network: NetworkRef, status: NetworkStatus, part: Callable[[NetworkStatus], object]
 ) -> Confirm:
-    """Return a check that raises Conflict if `part` of the stored status differs from that of `status`.
+    """Return a check that rereads the CCFNetwork, and raises Conflict if `part` of its status differs from `status`.
 
-    Clients and evictions rely on the shared objects. An operator that was paused during a recovery must not overwrite
-    them with old values.
+    The check protects objects that clients and evictions rely on, such as the identity ConfigMap and the
+    PodDisruptionBudgets. An operator that was paused during a recovery must not overwrite them with old values.
     """
 
     async def confirm() -> None:
@@ -116,9 +127,11 @@ def status_unchanged(
 
 
 def safe_to_sign(gateway: Gateway, network: NetworkRef, status: NetworkStatus, observed_at: datetime) -> Confirm:
-    """Return a check that the reconcile is recent, and that no other operator has requested a signature since.
+    """Return a check to run immediately before the operator member's signed message is sent.
 
-    A joiner may have terminated in the meantime. If the service trusted it, the service would wait for it.
+    The check raises Conflict if `status.operatorMember` has changed, which means that another operator has requested a
+    signature. It raises NotSigned if the observation is older than `SIGNED_WITHIN`. An old proposal could trust a
+    joiner that has terminated since, and the service would then wait for that node.
     """
     unchanged = status_unchanged(gateway, network, status, _operator_member)
 
@@ -131,7 +144,11 @@ def safe_to_sign(gateway: Gateway, network: NetworkRef, status: NetworkStatus, o
 
 
 def identity_not_newer(observed: IdentityView | None, manifest: Mapping[str, Any]) -> Callable[[Raw | None], None]:
-    """Return a check that raises Newer unless the published identity is the observed, the wanted or an older one."""
+    """Return a check that keeps `manifest` from overwriting a newer identity ConfigMap.
+
+    The check receives the existing ConfigMap. It passes if there is none, if its content is the `observed` or the
+    wanted one, or if it has a lower recovery count than `manifest`. Otherwise it raises Newer.
+    """
     wanted = identity_view(manifest)
 
     def check(existing: Raw | None) -> None:

@@ -1,7 +1,8 @@
 """The executor applies the effects of a reconcile, after the status that justifies them is written.
 
-Every effect is idempotent. A failed effect does not stop the others, and the next reconcile requests it again. The
-safety checks that run immediately before an effect are in `effect_checks.py`.
+An effect is one requested action, such as creating a pod. Every effect is idempotent. A failed effect does not stop the
+others, and the next reconcile requests it again. The safety checks that run immediately before an effect are in
+`effect_checks.py`.
 """
 
 from __future__ import annotations
@@ -47,7 +48,10 @@ from ccf_operator.render.services import services
 from ccf_operator.render.volume_snapshot import volume_snapshot
 
 NO_RETRY_DELAY = 3600.0
-"""Seconds until the next retry if no effect needs one."""
+"""The delay in seconds that `Executor.next_try` returns if nothing needs a retry.
+
+It is so long that it never brings the next reconcile forward.
+"""
 
 SHORTEST_RETRY_DELAY = 0.05
 """Minimum seconds between two attempts of a refused effect."""
@@ -152,7 +156,7 @@ class Executor:
 
     @property
     def request_failures(self) -> Mapping[NodeRequest, RequestFailure | None]:
-        """The outcome of the last request of each kind to a node."""
+        """For each kind of request to a CCF node, how the last one failed, or None if it succeeded."""
         return dict(self._refusals.request_failures)
 
     def next_try(self) -> float:
@@ -161,7 +165,10 @@ class Executor:
         return NO_RETRY_DELAY if due is None else max(due, SHORTEST_RETRY_DELAY)
 
     def _cannot_publish(self, failures: list[Failure]) -> bool:
-        """Return whether an event failed temporarily. The remaining events then wait for the next reconcile."""
+        """Return whether publishing an Event failed with a temporary error in this reconcile.
+
+        If so, the caller leaves the remaining Events for the next reconcile.
+        """
         return any(isinstance(one.effect, fx.PublishEvent) and one.effect not in self._published for one in failures)
 
     async def _attempt(
@@ -320,7 +327,11 @@ class Executor:
     def _history_sender(
         self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.SendHistory
     ) -> dict[str, Any]:
-        """Raises NotRenderable if the receiver or the source no longer exists."""
+        """Return the manifest of the pod that sends a joiner the ledger files that its volume lacks.
+
+        Raises NotRenderable if the joiner, the source node or the receiving pod no longer exists, or that pod has no IP
+        address.
+        """
         joiner, source = status.node(effect.node), status.node(effect.source)
         pod = observation.pods.get(effect.receiver)
         if joiner is None or source is None or pod is None or pod.ip is None:
@@ -404,7 +415,11 @@ class Executor:
 
 
 def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], list[Effect]]:
-    """Split effects into the two concurrent batches and the sequence that follows them."""
+    """Split the effects into three lists, which the executor applies one after the other.
+
+    The first list has the effects on volumes and the second has those on pods. The effects within each of these two run
+    concurrently. The third list has all other effects, which run one at a time.
+    """
     groups: dict[Order, list[Effect]] = {position: [] for position in Order}
     for effect in effects:
         groups[effect.order].append(effect)
@@ -414,7 +429,10 @@ def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], l
 def _address_and_id(
     observation: Observation, status: NetworkStatus, node: str, refused: type[Exception]
 ) -> tuple[str, str]:
-    """Return a node's IP address and the node ID that it must prove. Raises `refused` if either is unknown."""
+    """Return a node's IP address, and the node ID that its TLS certificate must match.
+
+    Raises the exception type `refused` if either is unknown.
+    """
     record, pod = status.node(node), observation.pods.get(node)
     if record is None or record.node_id is None or pod is None or pod.ip is None:
         raise refused(f"The operator cannot reach node {node}, because its IP address or node ID is unknown.")

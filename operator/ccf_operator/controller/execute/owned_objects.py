@@ -34,14 +34,21 @@ REAPPLY_SECONDS = 3600.0
 
 @dataclass(frozen=True)
 class _Applied:
-    """The time and manifest of an apply, and a digest of the result. After a removal, the last two are empty."""
+    """A record of the last time that an object was applied or removed.
+
+    `at` is the monotonic time, and `found` is a digest of the stored object. After a removal, `manifest` is empty and
+    `found` is None.
+    """
 
     at: float
     manifest: Mapping[str, Any]
     found: str | None
 
     def is_current(self, manifest: Mapping[str, Any], gaps: WatchGaps) -> bool:
-        """Return whether the last apply still covers this manifest, so that no new apply is needed."""
+        """Return whether this manifest was applied recently and no watch has missed events since.
+
+        If so, the manifest does not need to be applied again.
+        """
         recent = time.monotonic() - self.at < REAPPLY_SECONDS
         return recent and self.manifest == manifest and not gaps.since(self.at)
 
@@ -102,7 +109,10 @@ class OwnedObjects:
         return True
 
     async def find_all_taken(self, observation: Observation, status: NetworkStatus) -> None:
-        """Check the network's other required names after one conflict, so that all conflicts are reported together."""
+        """Record which names of the network's Services, PodDisruptionBudgets and identity ConfigMap have another owner.
+
+        The executor calls this after the first name conflict, so that the status can report all conflicts together.
+        """
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
         known_uids = known_network_uids(observation, status)
         for manifest in (*services(network), trusted_budget(network, 0), recovery_budget(network), _identity(network)):
@@ -200,7 +210,12 @@ class OwnedObjects:
         delete: Callable[[str, str, str], Awaitable[object]],
         confirm: Confirm | None = None,
     ) -> str:
-        """Delete an object that was applied earlier. Its absence is remembered for as long as an apply would be."""
+        """Delete the object that `manifest` names, if it belongs to this network.
+
+        Return a word for the log, or an empty string if nothing was deleted. The absence is remembered for up to
+        `REAPPLY_SECONDS`, so repeated calls send no requests. `confirm` can prevent the deletion by raising an
+        exception.
+        """
         key, metadata = (str(manifest["kind"]), str(manifest["metadata"]["name"])), manifest["metadata"]
         known = self._applied.get(key)
         if known is not None and known.is_current({}, self.gaps):

@@ -1,4 +1,4 @@
-"""Tracks refused effects and decides when to retry each one.
+"""Tracks the effects (requested actions) that the API server or CCF refused, and decides when to retry each one.
 
 The state is kept only in memory, so a restarted operator retries everything. The delay grows after each refusal. It
 ends immediately if the effect's inputs or target object change, or if another effect of the same kind succeeds.
@@ -41,8 +41,11 @@ class RefusedEffects:
     clock: Callable[[], float] = time.monotonic
     _refused: dict[Hashable, _Refused] = field(default_factory=dict)
     request_failures: dict[NodeRequest, RequestFailure | None] = field(default_factory=dict)
-    """The outcome of the last request of each kind to a node. `keep` does not clear it, because snapshots and signed
-    messages are not requested in every reconcile."""
+    """For each kind of request to a CCF node, how the last one failed, or None if it succeeded.
+
+    `keep` does not clear these entries. Snapshots and signed messages are not requested in every reconcile, so their
+    failures would otherwise be forgotten immediately.
+    """
 
     @property
     def standing(self) -> tuple[RefusedEffect, ...]:

@@ -46,7 +46,10 @@ class StatusPersistence:
 
     clock: Callable[[], float] = time.monotonic
     _known: tuple[str, str] | None = None
-    """The resourceVersion, and the status as JSON text, which needs far partial memory than parsed objects."""
+    """The resourceVersion and content of the last intact status.
+
+    The content is kept as JSON text, which needs far less memory than parsed objects.
+    """
     _lost: Status | None = field(default=None)
     _incomplete_since: float | None = None
 
@@ -69,12 +72,18 @@ class StatusPersistence:
         self._known, self._lost, self._incomplete_since = (version, json.dumps(wrote)), None, None
 
     def withheld(self) -> None:
-        """Keep the last known status for a later restore, because an outdated CRD blocks reconciles."""
+        """Mark the last intact status for `to_restore`.
+
+        Call this while an outdated CRD blocks reconciles, because the API server may drop fields during that time.
+        """
         if self._lost is None and self._known is not None:
             self._lost = json.loads(self._known[1])
 
     def to_restore(self, found: Status) -> Status | None:
-        """Return the status to write back after the CRD is fixed, or None if it is intact or was changed since."""
+        """Return the last intact status if `found` is that status with fields missing, so that it can be written back.
+
+        Return None if no fields were lost, or if another writer has changed the status since.
+        """
         if self._lost is not None and (found == self._lost or not lacks_only(found, self._lost)):
             self._lost = None
         return self._lost

@@ -1,8 +1,9 @@
-"""Keeps a steady network from costing API requests.
+"""Avoids API requests for a steady network, which is a healthy network with no work in progress.
 
-While a network is idle, only the node monitor runs. When the loop wakes up without a known change, or the operator
-starts, `confirm_idle` first reconciles on the watch cache. That reconcile writes nothing and executes nothing, so no
-status and no effect ever depends on the cache. If it finds any work, a reconcile on fresh reads follows.
+The loop of such a network is idle: it does not reconcile, and only the node monitor runs. When the loop wakes up
+without a known change, or the operator starts, `confirm_idle` first reconciles with objects from the watch cache. That
+reconcile writes nothing and executes nothing, so no status and no action ever depends on the cache. If it finds any
+work, a normal reconcile follows, which reads from the API server.
 """
 
 from __future__ import annotations
@@ -24,8 +25,11 @@ from ccf_operator.model import labels, tracing
 from ccf_operator.model.interruptible_sleep import interruptible_sleep
 
 LISTS_COMPLETE_AFTER, LISTS_TIMEOUT = 0.5, 30.0
-"""Seconds without a listed object after which the watches' initial lists count as complete, and the longest wait for
-that. A reconcile that starts too early costs requests, or has to be repeated."""
+"""Two durations in seconds for `wait_for_lists`.
+
+The watches' initial lists count as complete when no object has been listed for `LISTS_COMPLETE_AFTER`. `LISTS_TIMEOUT`
+is the longest wait. A reconcile that starts before the lists are complete costs API requests, or has to be repeated.
+"""
 
 
 async def wait_for_lists(gaps: WatchGaps, wake: WakeEvent) -> None:
@@ -39,9 +43,10 @@ async def wait_for_lists(gaps: WatchGaps, wake: WakeEvent) -> None:
 
 
 async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | None:
-    """Reconcile on the watch cache. Return None unless the network is steady and there is nothing to do.
+    """Check with objects from the watch cache whether the network is steady and needs no work. Nothing is written.
 
-    Raises KubeError and StatusNotPersisted.
+    Return the result for the loop if so, or None if a normal reconcile is needed. Raises KubeError and
+    StatusNotPersisted.
     """
     began = time.monotonic()
     if reconciler.withheld() is not None:
@@ -76,7 +81,11 @@ async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | 
 
 
 async def stay_idle(reconciler: Reconciler, wake: WakeEvent, network: SteadyNetwork, last: LastReconcile) -> Outcome:
-    """Monitor the nodes until the loop is woken or a reconcile is due. Only a reconcile finds out what changed."""
+    """Monitor the nodes until the loop is woken or a reconcile is due, and return why the idle period ended.
+
+    The result is MARK_OUTDATED if the status needs a newer high-water mark, and WOKEN otherwise. The next reconcile
+    finds out what has changed.
+    """
     monitor, began = reconciler.monitor, time.monotonic()
     assert monitor is not None
     with reconciler.observer.reachability.while_idle(reconciler.uid):

@@ -51,9 +51,15 @@ class NetworkLoop:
     refresh_definitions: Callable[[], None] = lambda: None
     """Called when an error suggests that a CRD is missing or outdated."""
     low_priority: bool = True
-    """Whether the network is only waiting, as far as is known. Other networks then go first."""
+    """Whether the network is believed to be only waiting, for example for a missing ConfigMap.
+
+    If so, the reconciles and API requests of other networks take priority.
+    """
     is_healthy: bool = False
-    """Whether the last reconcile found no work in progress. Other networks then go first, unless this one changes."""
+    """Whether the last reconcile found no work in progress.
+
+    If so, the next reconcile has a low urgency, unless something about the network changes.
+    """
     _current: LoopState = field(default_factory=LoopState)
     _steady: tuple[SteadyNetwork, LastReconcile] | None = None
     """What the loop monitors in the state `IDLE`."""
@@ -99,7 +105,8 @@ class NetworkLoop:
     async def _reconcile(self) -> None:
         reconciler, metrics = self.reconciler, self.reconciler.metrics
         if self._may_be_idle():
-            # Wait outside the queue. Otherwise all loops that hold a turn would start in the same instant.
+            # Wait for the lists before taking a turn in the queue. Otherwise all loops that hold a turn would finish
+            # waiting and start in the same instant.
             metrics.woken(self.wake.take())
             await idle.wait_for_lists(reconciler.gaps, self.wake)
         async with self.queue.turn(self.urgency):

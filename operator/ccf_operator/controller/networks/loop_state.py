@@ -26,7 +26,7 @@ class State(Enum):
     """What a loop is doing."""
 
     MAYBE_IDLE = auto()
-    """No work is known. This is the only state in which the next reconcile may start on the watch cache."""
+    """No work is known. Only in this state may the next reconcile try the watch cache before the API server."""
     CHANGING = auto()
     """Something has changed, and the next reconcile follows immediately."""
     WAITING = auto()

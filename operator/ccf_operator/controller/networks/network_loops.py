@@ -18,7 +18,7 @@ from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
 
 LISTED_WITHIN = 60.0
-"""Seconds for which a pod that is not ready is remembered while its network has not been listed."""
+"""Seconds to remember that a network has a pod that is not ready, if the watch has not delivered that network yet."""
 
 Build = Callable[[str, str, str], NetworkLoop]
 """Builds the loop of the network with this namespace, name and UID."""
@@ -31,7 +31,7 @@ class NetworkLoops:
     build: Build
     _loops: ObjectTasks[NetworkLoop] = field(default_factory=lambda: ObjectTasks("network"))
     _unhealthy: set[tuple[str, str]] = field(default_factory=set)
-    """Networks that have a pod that is not ready, and no loop yet. The initial lists arrive in any order."""
+    """The networks that have a pod that is not ready, but no loop yet. At startup, pods can arrive before networks."""
 
     def __len__(self) -> int:
         return len(self._loops)
@@ -50,7 +50,7 @@ class NetworkLoops:
             loop.on_version(str(metadata.get("resourceVersion")))
 
     def on_pod(self, raw: Raw) -> None:
-        """Handle a pod. If it is not ready, its network gets priority even though the status still looks healthy."""
+        """Wake the pod's network and raise its priority if the pod is not ready, even if the status looks healthy."""
         key, pod = (raw["metadata"]["namespace"], network_name(raw) or ""), pod_view(raw)
         if pod.ready:
             return

@@ -26,7 +26,10 @@ from ccf_operator.model.txid import TxID
 
 INTERVAL = (3.0, 4.0)
 """The range of seconds between two polls of a node. The interval is random, to spread the polls of many networks.
-Including the response timeout, a hung node is detected as quickly as with a reconcile every 5 s."""
+
+The longest interval plus `ANSWER_SECONDS` is 5 s. A hung node is therefore detected as quickly as in a network that is
+not idle, which is reconciled every 5 s.
+"""
 CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 1.0
 """Timeouts for connecting and for the responses. After a timeout, a reconcile polls the node with the full timeout.
 Connecting gets more time, because an operator that has just started may be opening a thousand connections."""
@@ -88,7 +91,11 @@ class NodeMonitor:
         return True
 
     def _pause(self) -> float:
-        """Return a random delay that cleanup together with other networks' delays. A wakeup costs more than a poll."""
+        """Return a random delay in seconds until the next poll.
+
+        The end of the delay is rounded to a time grid that all networks share, so that several of them poll together.
+        This saves CPU, because waking the process costs more than a poll.
+        """
         shortest, longest = self.interval
         step, began = (longest - shortest) / 8, time.monotonic()
         due = began + random.uniform(shortest + step, longest)

@@ -75,7 +75,7 @@ class Reconciler:
     gaps: WatchGaps = field(default_factory=WatchGaps)
     metrics: Metrics = field(default_factory=Metrics)
     read_version: str = ""
-    """The resourceVersion that was read by the last reconcile that wrote no status."""
+    """The CCFNetwork's resourceVersion in the most recent reconcile that did not have to write the status."""
     watched_version: str = ""
     """The resourceVersion that the watch delivered last."""
     status_writer: StatusWriter = field(init=False)
@@ -85,7 +85,10 @@ class Reconciler:
         self.status_writer = StatusWriter(self.gateway)
 
     async def reconcile(self) -> Result:
-        """Reconcile once, on fresh reads. Raises KubeError, Unreadable, Withheld and StatusNotPersisted."""
+        """Reconcile once, with objects from the API server and not from the watch cache.
+
+        Raises KubeError, Unreadable, Withheld and StatusNotPersisted.
+        """
         began = time.monotonic()
         if (why := self.withheld()) is not None:
             self.status_writer.persistence.withheld()
@@ -160,7 +163,11 @@ class Reconciler:
             )
 
     def may_miss_changes(self, began: float) -> bool:
-        """Return whether a change since the start of a reconcile could go unreported if the loop became idle now."""
+        """Return whether the loop could miss a change if it became idle now. `began` is when the reconcile started.
+
+        That is the case if there is no node monitor, if the watch and the reconcile saw different versions of the
+        CCFNetwork, or if a watch has restarted since `began`.
+        """
         return self.monitor is None or self.watched_version != self.read_version or self.gaps.since(began)
 
     def record_metrics(self, observation: Observation, status: NetworkStatus) -> None:
@@ -174,7 +181,7 @@ class Reconciler:
                 trace_attempt(self.namespace, self.name, past)
 
     async def warn(self, raw: Raw, reason: str, note: str) -> bool:
-        """Publish a warning Event, once for each text. Return whether the API server has it."""
+        """Publish a warning Event unless the same one exists. Return whether the Event exists now."""
         try:
             await self.gateway.publish_event(raw, reason=reason, note=note, warning=True, key="loop")
         except KubeError:

@@ -19,7 +19,10 @@ class Urgency(IntEnum):
     ROUTINE = 0
     """No change is known."""
     SUSPECTED = 1
-    """A node of a healthy network answered differently. A brief cluster network outage does this to every network."""
+    """A node of a healthy network answered differently or not at all.
+
+    This is less urgent than a known change, because a brief outage of the cluster network affects every CCF network.
+    """
     CHANGED = 2
     """A healthy network has changed."""
     UNHEALTHY = 3
@@ -27,10 +30,16 @@ class Urgency(IntEnum):
 
 
 TURNS = {Urgency.ROUTINE: 2, Urgency.SUSPECTED: 2, Urgency.CHANGED: 2, Urgency.UNHEALTHY: 4}
-"""How many reconciles may run however busy the operator is. Each urgency has its own turns, so none starves another."""
+"""How many reconciles of each urgency may always run concurrently, even if the operator is busy.
+
+Each urgency has its own slots, called turns, so that no urgency starves another.
+"""
 PROBE_SECONDS, LATE_SECONDS = 0.02, 0.002
-"""One more reconcile may start whenever a timer of the first length is late by less than the second, unless the API
-server is busy. The running reconciles are then only waiting for their nodes."""
+"""The settings of the check for spare CPU, which lets more reconciles run than `TURNS` allows.
+
+While reconciles are queued, the queue sets a timer for `PROBE_SECONDS`. If that timer fires less than `LATE_SECONDS`
+late, the running reconciles are only waiting for responses. One more may then start, unless the API server is busy.
+"""
 
 
 class ReconcileQueue:
@@ -50,7 +59,10 @@ class ReconcileQueue:
 
     @asynccontextmanager
     async def turn(self, urgency: Callable[[], Urgency]) -> AsyncIterator[None]:
-        """Wait for a turn and hold it. A reconcile may become more urgent while it waits."""
+        """Wait until the reconcile may run, and count it as running until the context exits.
+
+        `urgency` is a function, because a reconcile may become more urgent while it waits.
+        """
         admitted = asyncio.Event()
         self._waiting[admitted] = urgency
         try:

@@ -17,7 +17,7 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import logs
 
 _MAX_SWAPS = 20
-"""How often a write is tried while other writers change parts of the object that no decision reads."""
+"""The maximum number of tries for a status write that conflicts only with changes that no decision reads."""
 
 _log = logs.get(__name__)
 
@@ -32,7 +32,11 @@ class StatusWriter:
     """Whether the API server dropped deprecated fields from the last write, so that another write would not help."""
 
     def needs_rewrite(self, raw: Raw) -> bool:
-        """Return whether an unchanged status must be written for older plugins, as after an upgrade of the operator."""
+        """Return whether the status must be written even if its content is unchanged.
+
+        That is the case if the deprecated fields that older plugins read are not up to date, for example after an
+        upgrade of the operator.
+        """
         return not self._drops_deprecated_fields and needs_rewrite(raw.get("status") or {})
 
     def check_read(self, raw: Raw) -> None:
@@ -40,10 +44,11 @@ class StatusWriter:
         self.persistence.read(resource_version(raw), status_json(raw))
 
     async def compare_and_swap(self, raw: Raw, status: Status) -> Raw:
-        """Write the status and return the stored object, unless an input of the decision has changed since `raw`.
+        """Write the status that was decided from `raw`, and return the stored object.
 
-        Annotations are not such an input. Otherwise a controller that keeps writing annotations would block every
-        status. Raises Conflict, NotFound, other KubeErrors and StatusNotPersisted.
+        Raises Conflict if the spec, the status, the finalizers or the deletion state have changed since `raw` was read.
+        After any other change, the write is retried. Otherwise a controller that keeps changing annotations would block
+        every status write. Also raises NotFound, other KubeErrors and StatusNotPersisted.
         """
         for _ in range(_MAX_SWAPS):
             try:

@@ -1,11 +1,11 @@
 """Runs slow reads in the background, so that they cannot hold up a reconcile.
 
 Each reconcile names the keys that it needs, such as pods or hosts. The reader runs at most one read for each key, and
-cancels and forgets the keys that are no longer needed. If a read finds something after the reconcile has continued
-without it, the reader wakes the loop. It has no timers: only a reconcile starts a read.
+cancels and forgets the keys that are no longer needed. If a read finds something after the reconcile has stopped
+waiting for it, the reader wakes the network's loop. The reader has no timers: only a reconcile starts a read.
 
-There are two ways to use it. `latest` returns the last known values and never waits. `start`, `wait` and `take` give a
-read a limited time, and return each value only once.
+There are two ways to use the reader. `latest` returns the last known values and never waits. `start`, `wait` and `take`
+give a read a limited time, and return each value only once.
 """
 
 from __future__ import annotations
@@ -89,7 +89,10 @@ class BackgroundReader(Generic[K, V]):
             await asyncio.wait(tasks, timeout=seconds)
 
     def take(self, key: K) -> V | None:
-        """Return and forget the value of a finished read, or return None. Raises what the read raised."""
+        """Return the value of the key's finished read and forget the key. Return None if the read has not finished.
+
+        If the read raised an exception, this method raises it.
+        """
         reading = self.readings[key]
         if reading.task is None or not reading.task.done():
             reading.is_late = True

@@ -39,10 +39,11 @@ class GovernancePoller:
         self._reader = BackgroundReader(self._read, notify)
 
     async def answers(self, node: Target | None) -> GovernanceState | None:
-        """Return the node's answer, or None if there is no node to query or it has not answered yet.
+        """Return the node's governance state, or None if there is no node to query or it has not answered yet.
 
-        An answer that arrived between two reconciles is used unless it is too old. In that case the reconcile waits
-        longer for a new one. Otherwise an operator whose reconciles are far apart would never hear a slow node.
+        An answer that arrived since the last reconcile is used if it is recent. If it is too old, this call queries the
+        node again and waits longer than usual. Without the longer wait, a slow node's answers would always arrive too
+        late for one reconcile and be too old for the next.
         """
         if node is None or node.node_id is None:
             self._reader.start([])

@@ -1,7 +1,7 @@
 """Resolves the DNS names of nodes in the background, with the operator's own resolver.
 
-This is done only for joiners that the service has not heard from. If a joiner cannot resolve a name, the operator
-usually cannot resolve it either.
+The lookups help to diagnose a joiner whose request has not reached the service. Only the names to which such joiners
+send their requests are resolved. If a joiner cannot resolve a name, the operator usually cannot resolve it either.
 """
 
 from __future__ import annotations

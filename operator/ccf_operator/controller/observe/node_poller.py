@@ -20,12 +20,18 @@ ASK_SECONDS = 2.0
 FRESH_SECONDS = 2.0
 """The greatest age of an answer that a reconcile still uses."""
 NODE_POLL_TIMEOUT = 10.0
-"""The timeout of a poll. A node gets this much time to answer before anything is destroyed. CCF has needed 5.4 s for
-`/node/state` while it was sending data to a joiner."""
+"""The timeout of a poll, in seconds.
+
+The operator gives a node this much time to answer before it takes any destructive action. CCF has needed 5.4 s to
+answer `/node/state` while it was sending data to a joiner.
+"""
 SILENT_SECONDS = 0.2
-"""How long a reconcile waits for a node that has never answered, or that is terminating and may have lost its address.
-Once a reconcile has continued without a node, none waits for it until it answers again. The poll still gets its full
-timeout, and a late answer triggers the next reconcile immediately."""
+"""Seconds that a reconcile waits for a node that is not expected to answer.
+
+This applies to a node that did not answer its last poll or has never been polled, and to a terminating node, which may
+have lost its address. After one reconcile has stopped waiting for a node, later reconciles do not wait for it until it
+answers again. The poll still gets its full timeout, and a late answer triggers a reconcile immediately.
+"""
 
 
 class Ask(Protocol):
@@ -46,7 +52,7 @@ class Ask(Protocol):
 
 @dataclass(frozen=True)
 class Target:
-    """A node to poll: its address, the node ID that it must prove (if known), and whether it is terminating."""
+    """A node to poll: its address, its expected node ID (if known), and whether it is terminating."""
 
     host: str
     node_id: str | None
@@ -64,7 +70,7 @@ class NodePoller:
         self._responsive: set[Target] = set()
         """Nodes that answered their last finished poll."""
         self._slow: set[Target] = set()
-        """Nodes that a reconcile has continued without. No reconcile waits for them until they answer."""
+        """Nodes that did not answer in time for a reconcile. No reconcile waits for them until they answer."""
         self._timed_out: set[Target] = set()
         """Nodes that did not answer within the full timeout, and have not answered since."""
         self._last_failure: dict[Target, ConnectionFailure | None] = {}

@@ -74,7 +74,10 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 
 PERSISTENT_VOLUME_SECONDS = 60.0
-"""Seconds for which a PersistentVolume is cached while nothing is being deleted. Only a warning depends on it then."""
+"""Seconds for which a PersistentVolume is cached while neither it nor its PVC is being deleted.
+
+Stale data is harmless in that state, because only a warning depends on the PersistentVolume.
+"""
 
 
 LONGEST_GAP = timedelta(seconds=30)
@@ -131,7 +134,10 @@ class Observer:
         self._watched_since = self._last_observed_at = clock()
 
     def cluster_object_changed(self, kind: str, name: str) -> bool:
-        """Return whether the network uses a changed Kubernetes node or PersistentVolume, and mark it for rereading."""
+        """Return whether the network uses this Kubernetes node or PersistentVolume, which has just changed.
+
+        A PersistentVolume that the network uses is also marked, so that the next observation reads it again.
+        """
         if kind == "Node":
             return name in self._machines_used
         if name in self._volumes_used:
@@ -241,7 +247,11 @@ class Observer:
     def _update_reachability(
         self, network: NetworkRef, pods: Mapping[str, PodView], answers: Mapping[str, NodeAnswers]
     ) -> OperatorView:
-        """Count only ready pods. A pod that is not listening, or whose Kubernetes node is down, is never reachable."""
+        """Record how many of the network's pods responded, and return whether the operator can reach any CCF node.
+
+        Only ready pods are expected to respond. A pod that is not listening, or whose Kubernetes node is down, would be
+        unreachable even if the operator's own connectivity were fine.
+        """
         reached = sum(one.reached or one.impostor for one in answers.values())
         return self.reachability.update(network.uid, pods=sum(pods[name].ready for name in answers), reached=reached)
 
@@ -369,7 +379,11 @@ class Observer:
         self._volumes[name] = (time.monotonic(), persistent_volume_view(raw) if raw is not None else None)
 
     async def _is_namespace_terminating(self, observation: Observation, pods: Mapping[str, PodView]) -> bool:
-        """Read the namespace only if an object is terminating or missing, so a healthy network costs no request."""
+        """Return whether the network's namespace is being deleted, or False if the operator may not read it.
+
+        The namespace is read only if one of the network's objects is terminating or missing, so a healthy network costs
+        no request.
+        """
         if not may_be_going(observation, pods):
             return False
         try:
@@ -404,8 +418,8 @@ class Observer:
             if host is not None:
                 asked[record.name] = Target(host, record.node_id, pod.deleting)
         if self._reads is not self._gateway and any(not it.ended and it.name not in asked for it in status.nodes):
-            # A reconcile on fresh reads follows. Polling here would stop it from waiting for the nodes that this one
-            # skipped.
+            # This is the check on the watch cache, and a node cannot be polled, so a normal reconcile will follow. Do
+            # not poll now. If this poll stopped waiting for a node, that reconcile would not wait for it either.
             return {}
         return await self._node_poller.answers(asked)
 
@@ -423,7 +437,7 @@ async def _with_unlabelled(
 
 
 def _stuck(observation: Observation, pods: Mapping[str, PodView]) -> frozenset[str]:
-    """Return the UIDs of stuck pods and PVCs. A network that is being deleted does not wait for any."""
+    """Return the UIDs of the network's stuck pods and PVCs, or an empty set if the network is being deleted."""
     if observation.deleting:
         return frozenset()
     return stuck(
@@ -444,7 +458,10 @@ def _staging(network: NetworkRef, pods: Mapping[str, PodView]) -> dict[str, str]
 
 
 def _last_known_address(record: NodeRecord, pod: PodView) -> str | None:
-    """Return the last address of a node that its kubelet does not report, but only if its node ID is known."""
+    """Return the last known IP address of a node whose state its kubelet does not report, or None for any other node.
+
+    The result is also None if the node ID is unknown, because the operator could not check who answers at that address.
+    """
     if record.node_id is None or unreported_state(record, pod) is None:
         return None
     return pod.ip or record.pod_ip

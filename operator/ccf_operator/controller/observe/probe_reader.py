@@ -1,7 +1,7 @@
-"""Reads the logs of image probes and of refused joiners in the background.
+"""Reads pod logs in the background, for image probes and for joiners whose attestation was refused.
 
-The version of an image and the attestation of a joiner appear only in the pod's log. A container that succeeds leaves
-no termination message, and one that fails leaves only its last lines.
+An image probe is a pod that prints the CCF version of an image. That version and a joiner's attestation appear only in
+the pod's log. A container that succeeds leaves no termination message, and one that fails leaves only its last lines.
 """
 
 from __future__ import annotations

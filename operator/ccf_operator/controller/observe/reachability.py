@@ -68,7 +68,11 @@ class Reachability:
 
     @contextmanager
     def while_idle(self, network: str) -> Iterator[None]:
-        """Keep the count of an idle network from expiring. Its nodes are monitored, and all of them answer."""
+        """Keep an idle network's counts from expiring within this context.
+
+        No reconcile updates the counts of an idle network. They remain valid, because the network stops being idle as
+        soon as one of its nodes does not answer.
+        """
         self._idle.add(network)
         try:
             yield

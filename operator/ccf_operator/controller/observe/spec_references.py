@@ -127,7 +127,11 @@ def _member(
 
 
 def _certificate(file: _File | None, problems: list[str]) -> str:
-    """Return the certificate even if it is refused, so that the status of an existing network can name its member."""
+    """Return a member's certificate as PEM, or an empty string if it cannot be parsed. Add any errors to `problems`.
+
+    A certificate that parses is returned even if it fails validation, so that the status of an existing network can
+    still show the member's name.
+    """
     pem = ""
     if file is not None:
         with _collect_problems(problems):
@@ -151,7 +155,10 @@ def _encryption_key(file: _File | None, problems: list[str]) -> str:
 
 
 def _shared_certificates(members: tuple[MemberFiles, ...]) -> Iterator[str]:
-    """CCF identifies a member by its certificate, and ignores a second member that has the same one."""
+    """Yield an error message for each member that has the same certificate as an earlier member.
+
+    CCF identifies a member by its certificate, so it would ignore the second member.
+    """
     owners: dict[str, str] = {}
     for member in members:
         if member.certificate and (owner := owners.setdefault(member.certificate, member.name)) != member.name:

@@ -1,7 +1,7 @@
-"""Polls the progress of each running `stage` container in the background.
+"""Polls the progress of each running `stage` container, which prepares a node's volume, in the background.
 
-A reconcile uses the last reported progress. New progress does not wake the loop, which reconciles often anyway while a
-pod is staging.
+A reconcile uses the last reported progress. New progress does not wake the network's loop, because the loop reconciles
+often anyway while such a container runs.
 """
 
 from __future__ import annotations

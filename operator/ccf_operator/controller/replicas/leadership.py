@@ -71,7 +71,10 @@ class Leadership:
             await self.give_back()
 
     async def give_back(self) -> None:
-        """Release the Lease, if it is held, so that another replica can take over. Stop all work first."""
+        """Release the Lease, if it is held, so that another replica can take over.
+
+        The caller must stop all work first.
+        """
         if self._renewing is None:
             return
         await cancel_and_wait(self._renewing)

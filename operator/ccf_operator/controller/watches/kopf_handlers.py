@@ -41,7 +41,10 @@ CLUSTER_KINDS = {"Node": "nodes", "PersistentVolume": "persistentvolumes"}
 """The cluster-scoped resources that networks use, by kind. The operator may lack permission to watch them."""
 _DELETED = "DELETED"
 _UNUSED_FINALIZER = f"{labels.GROUP}/kopf"
-"""A finalizer that no object has. kopf removes its configured finalizer from every object that does not need it."""
+"""The finalizer name that kopf is configured with. No object has this finalizer.
+
+kopf removes its configured finalizer from objects, so the name must differ from those of the operator's finalizers.
+"""
 
 
 class Application(Protocol):
@@ -78,7 +81,10 @@ class Application(Protocol):
         """Handle a relevant change to a Kubernetes node or a PersistentVolume."""
 
     def listed(self) -> None:
-        """Record that a watch started with a list, which means that it may have missed earlier events."""
+        """Record that a watch has listed its objects.
+
+        A watch lists when it starts or restarts, so it may have missed earlier events.
+        """
 
     def wake(self, namespace: str, network: str) -> None:
         """Wake a network's loop because one of its objects has changed."""
@@ -106,7 +112,10 @@ def registry(
         return in_shard(body, network_name(body))
 
     def once_leading(handler: Handler) -> Any:
-        """Defer a handler that starts workers until this replica leads. Other handlers only wake workers."""
+        """Wrap a handler so that it receives its events only after this replica becomes the leader.
+
+        Handlers that start workers need this. The other handlers only wake existing workers, and a standby has none.
+        """
 
         async def deliver(event: kopf.RawEvent, **_: Any) -> None:
             standby.deliver(event, handler)
@@ -124,7 +133,8 @@ def registry(
         raw: Any = event["object"]
         if raw["kind"] in CLUSTER_KINDS or in_shard(raw, network_of(raw)):
             cache.show(event)
-            # Record the gap at the time of the list, and not at the takeover.
+            # Record now that the watch has listed and may have missed events. The `network` handler cannot do this,
+            # because on a standby replica it runs only at the takeover.
             if event["type"] is None and raw["kind"] == labels.KIND:
                 application.listed()
 
@@ -223,7 +233,10 @@ def configure(settings: kopf.OperatorSettings) -> None:
 
 
 def login(settings: kopf.OperatorSettings, **_: Any) -> kopf.ConnectionInfo | None:
-    """Return credentials from a kubeconfig or the pod's ServiceAccount. The in-cluster address needs no DNS."""
+    """Return kopf's connection settings, from a kubeconfig or the pod's ServiceAccount.
+
+    Inside a cluster, the API server is addressed by its IP address, so the watches do not depend on DNS.
+    """
     if not os.environ.get("KUBECONFIG") and in_cluster():
         host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ.get("KUBERNETES_SERVICE_PORT", "443")
         return kopf.ConnectionInfo(
@@ -271,7 +284,7 @@ def _cluster_object_handler(application: Application, kind: str) -> Any:
         if event["type"] is None:
             application.listed()
         is_drained = kind == "Node" and machine_view(event["object"]).cordoned
-        # For example, its reclaim policy has changed.
+        # Any edit of a PersistentVolume can matter, for example a change of its reclaim policy.
         is_edited = kind == "PersistentVolume" and event["type"] == "MODIFIED"
         if event["type"] == _DELETED or metadata.get("deletionTimestamp") or is_drained or is_edited:
             application.cluster_object_changed(kind, metadata["name"])

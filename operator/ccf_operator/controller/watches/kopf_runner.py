@@ -104,10 +104,11 @@ class KopfRunner:
         self._failure, self._failures = None, 0
 
     def handle_signals(self) -> None:
-        """Stop on SIGTERM and SIGINT. The first process of a container has no default action for these signals.
+        """Install handlers that set `stop` on SIGTERM and SIGINT.
 
-        kopf installs its own handlers when it starts. With those, shutdown takes five seconds, because kopf waits for
-        its own task that waits for our stop event.
+        The first process of a container ignores these signals unless it has handlers. kopf installs its own when it
+        starts, so call this again afterwards. With kopf's handlers, shutdown takes five seconds, because kopf waits for
+        a task that is itself waiting for the stop event.
         """
         if threading.current_thread() is threading.main_thread():
             loop = asyncio.get_running_loop()

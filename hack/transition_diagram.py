@@ -18,11 +18,11 @@ BEGIN, END = (
 
 
 def to_mermaid() -> str:
-    """Return the state diagram, with one arrow for each transition."""
+    """Return the state diagram, with one arrow for each transition. The conditions are too long to be labels."""
     lines = ["stateDiagram-v2"]
     for step in TRANSITIONS:
         source = step.source.value if step.source is not None else "[*]"
-        lines.append(f"    {source} --> {step.target.value}: {step.when}")
+        lines.append(f"    {source} --> {step.target.value}")
     lines.extend(f"    {result.value} --> [*]" for result in AttemptResult if _is_reachable(result))
     return "\n".join(lines)
 
@@ -34,7 +34,7 @@ def _is_reachable(result: AttemptResult) -> bool:
 def to_table() -> str:
     """Return a table of the transitions, sorted by source phase."""
     order = [None, *AttemptPhase]
-    lines = ["| from | to | when | required action |", "|---|---|---|---|"]
+    lines = ["| From | To | When | Required action |", "|---|---|---|---|"]
     for step in sorted(TRANSITIONS, key=lambda step: order.index(step.source)):
         source = step.source.value if step.source is not None else "–"
         lines.append(f"| {source} | {step.target.value} | {step.when} | {step.person or '–'} |")

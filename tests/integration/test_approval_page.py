@@ -40,7 +40,7 @@ async def test_the_page(world: World, terminal: Terminal) -> None:
     assert world.watch.status["nextStep"] in told
     triage.finish()
 
-    assert "kubectl ccf recovery approve bank" in await follow("Approval is required")
+    assert "kubectl ccf recovery approve bank" in await follow("Approval is required (ApprovalRequired)")
     seen = await follow("1. Assess the possible loss")
     assert str(world.watch.attempt["possibleLoss"][0]) in seen
     [best] = [one for one in world.watch.attempt["candidates"] if one["volume"] == right.name]

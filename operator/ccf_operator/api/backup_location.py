@@ -96,7 +96,7 @@ class Bucket(ApiModel):
 
 
 class ClaimSource(ApiModel):
-    """A PVC that stores backups. Backup pods mount it in addition to any other pods that use it."""
+    """A PVC that stores backups. Backup pods on any Kubernetes node must be able to mount it."""
 
     claim_name: ObjectName = Field(description="Name of the PVC, in the namespace of the network.")
 

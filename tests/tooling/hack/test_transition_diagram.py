@@ -19,10 +19,9 @@ def test_every_step_has_its_arrow_and_its_row() -> None:
     diagram, table = transition_diagram.to_mermaid().splitlines(), transition_diagram.to_table().splitlines()
     for step in TRANSITIONS:
         source = step.source.value if step.source else "[*]"
-        assert f"    {source} --> {step.target.value}: {step.when}" in diagram
-        assert any(
-            row.startswith(f"| {step.source.value if step.source else '–'} | {step.target.value} |") for row in table
-        )
+        assert f"    {source} --> {step.target.value}" in diagram
+        cells = f"| {step.source.value if step.source else '–'} | {step.target.value} | {step.when} |"
+        assert any(row.startswith(cells) for row in table)
 
 
 def test_no_text_breaks_the_diagram_or_the_table() -> None:

@@ -142,7 +142,8 @@ async def adopt(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, 
 async def ignore(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
     """Ignore the volumes of a previous network with this name.
 
-    This decision is permanent. The operator keeps the volumes and starts a new service on new volumes.
+    This decision is permanent. The operator keeps the volumes. It then restores the backup in spec.restore if that is
+    set, and otherwise starts an empty service.
     """
     await _decide(kubectl, name, lambda network: decisions.ignore_decision(network, deciding.reason), deciding)
 

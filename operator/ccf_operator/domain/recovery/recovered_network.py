@@ -244,8 +244,8 @@ def confirm_dead_end(attempt: Attempt, observed: ServiceView, now: datetime) -> 
         return None
     return UnopenableNetwork(
         "The recovery shares were submitted, but the primary terminated before the opening was committed. No other "
-        "node can open the service (CCF facts §8.8). The service was never open, although it has since committed "
-        f"transactions {attempt.stuck_at} to {observed.commit()}."
+        f"node can open the service. Its commit point advanced from {attempt.stuck_at} to {observed.commit()}, but it "
+        "never opened to clients."
     )
 
 

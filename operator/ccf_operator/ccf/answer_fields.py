@@ -22,7 +22,7 @@ LONGEST_WORD = 100
 
 
 def key(name: str) -> Any:
-    """Read the field from this key of the answer instead of the key with the field's name."""
+    """Return an annotation that makes pydantic fill a field from the JSON key `name` instead of its own name."""
     return Field(validation_alias=name)
 
 
@@ -65,9 +65,12 @@ Count = Annotated[StrictInt, Field(ge=0, lt=2**63)]
 """A number that the status stores. The API server rejects a status with a number that does not fit an int64."""
 
 Word = Annotated[str, AfterValidator(lambda text: printable_line(text, LONGEST_WORD))]
-"""A short string that the status may show. Any real value is unchanged."""
+"""A short string from a node, made printable and cut to `LONGEST_WORD` characters so that the status can show it.
+
+The values that CCF really sends are already short and printable, so they do not change.
+"""
 
 TransactionID = Annotated[TxID, ValidateAs(str, _tx_id)]
 
 PublicKey = Annotated[str, AfterValidator(_public_key)]
-"""The fingerprint of the public key of a PEM certificate."""
+"""A field whose JSON value is a PEM certificate, and which holds the fingerprint of that certificate's public key."""

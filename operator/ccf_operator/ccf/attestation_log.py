@@ -22,15 +22,19 @@ _SNP_MEASUREMENT, _SNP_HOST_DATA = slice(0x90, 0xC0), slice(0xC0, 0xE0)
 
 @dataclass(frozen=True)
 class Attested:
-    """The values that members must allow, in hexadecimal. Only on SEV-SNP can the measurement differ between nodes."""
+    """The values from a node's attestation that the members must allow before the node can join, in hexadecimal.
+
+    `snp_measurement` is set only on AMD SEV-SNP, because only there can the measurement differ between nodes.
+    """
 
     host_data: str
     snp_measurement: str | None = None
 
 
 def attested_in(output: str) -> Attested | None:
-    """Return the attestation values at the start of a node's log, or None if they are absent or for another
-    platform.
+    """Return the attestation values that a node logged at startup. `output` is the start of the node's log.
+
+    Return None if the log has no valid attestation line, or if the platform is neither SEV-SNP nor virtual.
     """
     line = _LINE.search(output)
     if line is None:

@@ -17,8 +17,10 @@ from ccf_operator.ccf.http import NodeConnection
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 
 MAX_CONNECTION_AGE = 2.0
-"""The maximum age, in seconds, of a connection on which a poll can start. For this long, the operator may not notice a
-renewed certificate, or a firewall that allows only established connections.
+"""The maximum age, in seconds, at which a connection is still reused for a new poll.
+
+The limit is short because an open connection hides two changes: a renewed node certificate, and a firewall that has
+started to block new connections.
 """
 
 

@@ -80,11 +80,14 @@ def _records(output: str) -> list[_Record]:
 
 
 def _continuation_lines(record: _Record, after: _Record | None, failed: Set[str]) -> list[str]:
-    """Return the continuation lines of a record, without the lines from standard error.
+    """Return those lines after a log record that continue its message, as opposed to standard error output.
 
-    Nothing marks a continuation line, and the kubelet can interleave the two streams in any order. A standard error
-    line is recognized by its text, which can repeat a logged failure, or by its position. If the process logged another
-    record, it had not yet written its exit reason. Otherwise, the record includes only JSON, PEM and indented lines.
+    `after` is the next record, if any. `failed` holds the first line of every logged failure.
+
+    Nothing marks a continuation line, and the kubelet can interleave the two streams in any order, so two rules apply.
+    First, the continuation ends at a line that repeats a logged failure or matches `_STANDARD_ERROR`. Second, CCF
+    writes its exit reason to standard error just before it exits or logs the request to abort. After the last record
+    before that point, only JSON blocks, PEM blocks and indented lines count as continuation lines.
     """
     lines = list(takewhile(lambda line: line not in failed and not _STANDARD_ERROR.match(line), record.following))
     if after is not None and _ASKED_TO_ABORT not in after.text:
@@ -94,7 +97,10 @@ def _continuation_lines(record: _Record, after: _Record | None, failed: Set[str]
 
 
 def refused_attestation(output: str) -> RefusedAttestation | None:
-    """Return what the service rejected, based on a joiner's last output, or None if it exited for another reason."""
+    """Return which part of a joiner's attestation the service rejected, based on the end of the joiner's log.
+
+    Return None if the joiner exited for another reason.
+    """
     if _CODE_NOT_ALLOWED.search(output) is None:
         return None
     if "uvm" in output.lower():

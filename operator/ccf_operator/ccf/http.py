@@ -61,10 +61,11 @@ class NodeConnection:
         """Whether the connection is reused and the node has not responded on it yet."""
 
     def take_over(self, earlier: NodeConnection) -> None:
-        """Reuse an earlier connection to the same node. Use it only for requests that are safe to repeat.
+        """Move the open connection of `earlier`, which leads to the same node, into this object.
 
-        An open connection does not prove that the node is alive, so `identity` is updated only after the first
-        response.
+        Do this only for requests that are safe to repeat, because a request that fails on the reused connection is sent
+        again on a new one. An open connection does not prove that the node is alive, so `identity` records the node as
+        reached only after the first response.
         """
         self._streams, self._certificate, self._is_taken_over = earlier._streams, earlier._certificate, True
         earlier._streams = None

@@ -25,7 +25,7 @@ _SUCCESS = (200, 204)
 
 
 class RemoveRefused(RequestFailed):
-    """The node did not remove the row."""
+    """A request to delete a retired node from the service's table of nodes failed."""
 
 
 class SnapshotRefused(RequestFailed):
@@ -108,9 +108,10 @@ async def remove_row(
     node_id: str,
     timeout: float = 2.0,  # noqa: ASYNC109 — the whole exchange, connection included
 ) -> None:
-    """Delete the row of a completely retired node (`DELETE /node/network/nodes/{id}`, CCF facts §7.2).
+    """Ask the node at host:port to delete the completely retired node `node_id` from the service's table of nodes.
 
-    The call succeeds if the row does not exist. Raises RemoveRefused with the reason for any other failure.
+    This calls `DELETE /node/network/nodes/{id}` (CCF facts §7.2). The call succeeds if the table has no such row.
+    Raises RemoveRefused with the reason for any other failure.
     """
     request = _Command("DELETE", f"/node/network/nodes/{node_id}")
     failure = await _send(request, host, port, expected_node_id, timeout)
@@ -177,10 +178,11 @@ async def _get(connection: NodeConnection, path: str, found: Mapping[str, Any]) 
 
 
 def read_answer(path: str, answer: Response, found: Mapping[str, Any]) -> Reading:
-    """Read one response, given the fields `found` earlier in the poll.
+    """Convert the response for `path` into fields of `NodeAnswers`. `found` holds the fields from earlier in the poll.
 
-    A node that has shown that it is not in a service may refuse what needs its store. Every error response is returned
-    as unusable even so: only the caller knows whether the node should be in a service by now.
+    A node that is not in a service yet may answer 503 FrontendNotOpen, because its key-value store is not ready. If
+    `found` shows that the node is still starting, that answer does not set `problem`. Every error response still sets
+    `unusable`, because only the caller knows whether the node should be in a service by now.
     """
     endpoint, state = f"GET {path}", found.get("state")
     refused = None if answer.status in _SUCCESS else UnusableAnswer.error(endpoint, *answer)
@@ -204,7 +206,11 @@ def _is_store_not_ready(answer: Response) -> bool:
 def _reading(
     name: str, parse: Callable[[object], object], *nothing_yet: int
 ) -> Callable[[Response], Mapping[str, Any]]:
-    """Build a reader for 200 responses. A status in `nothing_yet` means that the node has no value yet."""
+    """Return a function that parses the body of a 200 response with `parse`, and returns it as `{name: value}`.
+
+    For an HTTP status in `nothing_yet`, which means that the node has no value yet, the function returns no fields. For
+    any other status, it raises Unreadable.
+    """
 
     def read(answer: Response) -> Mapping[str, Any]:
         if answer.status in nothing_yet:

@@ -86,7 +86,7 @@ class ConsensusConfig:
 
     seqno: Annotated[Count, key("idx")]
     reconfiguration_id: Annotated[IntOrZero, key("rid")]
-    """No decision uses it. Only `kubectl ccf report` shows it."""
+    """CCF's ID for this configuration change. It appears in `kubectl ccf report`, and no decision depends on it."""
     nodes: Annotated[frozenset[str], ValidateAs(dict, frozenset)]
 
 
@@ -134,9 +134,11 @@ class NodeAnswers:
     `reached` is true if a peer proved `node_id` over TLS. `impostor` is true if a peer proved an unexpected node ID, in
     which case no request was sent. `certificate_expires_at` is the expiry of the certificate that the peer presented.
 
-    `awaited` is true if the missing data was requested, and the node's time to respond has not passed since its last
-    response or the first request. `problem` explains why data is missing, and is empty if the poll is complete.
-    `silence` explains why there was no response at all. It is None if the node responded or the cause is not known yet.
+    `awaited` is true if the missing data may still arrive: it was requested, and the node's timeout has not expired.
+    The timeout runs from the node's last response, or from the first request if there has been no response.
+
+    `problem` explains why data is missing, and is empty if the poll is complete. `silence` explains why there was no
+    response at all. It is None if the node responded or the cause is not known yet.
     """
 
     reached: bool = False
@@ -171,8 +173,9 @@ class NodeAnswers:
         `command` is the command that the node was started with, or None if that is unknown. Use this method instead of
         `state.state` for a node that may not be in a service yet.
 
-        An unready store alone does not show the state. A joiner sets up consensus as soon as it is trusted, and its
-        store becomes ready only after it has installed its snapshot. That joiner no longer waits.
+        From CCF 7.0.12, a starting node does not report its state (see `store_not_ready`), so the state is inferred
+        from `command`. This also requires `has_no_consensus`. A joiner that is already trusted has consensus while it
+        installs its snapshot. Its store is not ready, but it is no longer Pending.
         """
         if self.state is not None:
             return self.state.state

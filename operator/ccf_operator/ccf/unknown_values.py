@@ -26,6 +26,10 @@ def unknown_values(answers: NodeAnswers) -> Iterator[UnusableAnswer]:
 
 
 def first_unknown(path: str, field: str, known: type[StrEnum], values: Iterable[str]) -> list[UnusableAnswer]:
-    """Return the first of the values that is not a member of the enum, or an empty list."""
+    """Describe the first of `values` that is not a member of the enum `known`, in a list of one item.
+
+    Return an empty list if all values are known. `path` and `field` name the endpoint and the JSON key that the values
+    came from.
+    """
     unknown = [value for value in values if value not in known.__members__.values()]
     return [UnusableAnswer.unknown_value(f"GET {path}", field, value) for value in unknown[:1]]

@@ -20,7 +20,7 @@ from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 NOBODY = "nobody"
 NAMED_IN_TEXT = ""
-"""The text of the advice already names who must act."""
+"""The value of `Advice.who` if the text of the advice already names who must act."""
 MEMBERS = "the members"
 ON_CALL = "an administrator"
 
@@ -143,11 +143,11 @@ def _voters(governance: GovernanceStatus | None) -> str:
 
 
 def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:
-    """Return the commands that mark Kubernetes nodes as out of service while quorum loss is suspected.
+    """Return commands that taint the hosts of unresponsive CCF nodes as out of service, each with a note.
 
-    Only the hosts of unresponsive CCF nodes qualify. A Kubernetes node is skipped if it is Ready and runs the CCF
-    container, or if its kubelet has reported that the container stopped. The result is empty if the operator itself is
-    isolated.
+    A Kubernetes node is skipped if it is Ready and runs the CCF container, or if its kubelet has reported that the
+    container stopped. The result is empty unless the verdict is Suspected. It is also empty if the operator itself is
+    isolated, because the CCF nodes may then be healthy.
     """
     status, required = network.status, network.status.required_action
     if status.quorum.verdict is not Verdict.SUSPECTED or status.reason == Reason.OPERATOR_ISOLATED:

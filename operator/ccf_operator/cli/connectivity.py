@@ -45,9 +45,10 @@ class Routes:
             return self._open[key][0]
 
     async def discard(self, pod: Pod) -> bool:
-        """Close the routes to a pod, and return whether port forwarding is still worth trying.
+        """Close the routes to a pod, and return whether the caller should retry.
 
-        Call this when a route got no response, or reached another host that has the pod's IP on the local network.
+        Call this when a route got no response, or reached another host that has the pod's IP on the local network. The
+        result is true if the route used the pod IP in `auto` mode. Later routes to that pod then use port forwarding.
         """
         keys = [key for key in self._open if key[0] == pod.uid]
         was_direct = any(self._open[key][0] == _address(pod, key[1]) for key in keys)

@@ -2,6 +2,9 @@
 
 Each function checks that its decision is possible in the network's current state, and selects the token that the
 decision must carry.
+
+A token is a string from the network's status that identifies the situation that is being decided. The operator applies
+a decision only if its token is still current.
 """
 
 from __future__ import annotations
@@ -49,7 +52,10 @@ def manifest(network: Network, decision: Decision) -> dict[str, Any]:
 
 
 def approve_decision(network: Network, reason: str | None) -> Decision:
-    """Approve the recovery despite possible data loss. Raises Failure (NOT_NOW) if no approval is needed."""
+    """Build the decision that approves a recovery despite possible data loss.
+
+    Raises Failure (NOT_NOW) if no recovery is waiting for approval.
+    """
     attempt = network.status.attempt
     if attempt is None or not _waits_for_approval(attempt):
         raise Failure(
@@ -69,7 +75,10 @@ def _waits_for_approval(attempt: Attempt) -> bool:
 
 
 def volume_decision(network: Network, action: Action, volume: str, reason: str | None) -> Decision:
-    """Pin or exclude a candidate's volume. Raises Failure if the volume is not part of a current attempt."""
+    """Build the decision that pins a volume (recovers from it) or excludes it, depending on `action`.
+
+    Raises Failure if no attempt is in progress, or if the volume is not part of the attempt.
+    """
     attempt = network.status.attempt
     token = _attempt_token(network.status, network.name)
     assert attempt is not None
@@ -84,7 +93,10 @@ def volume_decision(network: Network, action: Action, volume: str, reason: str |
 
 
 def abort_decision(network: Network, reason: str | None) -> Decision:
-    """Abort the attempt, or cancel a requested one. Raises Failure (NOT_NOW) if neither is possible now."""
+    """Build the decision that aborts the current attempt, or cancels a recovery that an administrator requested.
+
+    Raises Failure (NOT_NOW) if there is neither, or while the operator terminates the nodes for the requested recovery.
+    """
     if (start := network.status.start) is not None:
         if start.ending_since is not None:
             raise Failure(
@@ -98,14 +110,17 @@ def abort_decision(network: Network, reason: str | None) -> Decision:
 
 
 def resume_decision(network: Network, reason: str | None) -> Decision:
-    """Resume recovery after an aborted attempt. Raises Failure (NOT_NOW) if recovery is not paused."""
+    """Build the decision that resumes recovery after an aborted attempt. Raises Failure unless recovery is paused."""
     if network.status.paused is None:
         raise Failure(Exit.NOT_NOW, "Recovery is not paused.", _see_plan(network.name))
     return Decision(Action.RESUME, network.status.paused.token, reason=reason)
 
 
 def start_decision(network: Network, reason: str | None) -> Decision:
-    """Start a recovery now, even if the nodes are running. Raises Failure (NOT_NOW) if none can start."""
+    """Build the decision that starts a recovery now, even if the nodes are running.
+
+    Raises Failure (NOT_NOW) if a recovery has already started, or if the service has never been open.
+    """
     status = network.status
     if status.recovery_token is not None:
         return Decision(Action.START, status.recovery_token, reason=reason)
@@ -119,12 +134,18 @@ def start_decision(network: Network, reason: str | None) -> Decision:
 
 
 def adopt_decision(network: Network, volume: str | None, reason: str | None) -> Decision:
-    """Recover a network from its orphaned volumes. Raises Failure (NOT_NOW) if they cannot be adopted now."""
+    """Build the decision that recovers the service from the volumes of a previous network with the same name.
+
+    `volume` selects the service if the volumes hold several. Raises Failure (NOT_NOW) if they cannot be adopted now.
+    """
     return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
 
 
 def ignore_decision(network: Network, reason: str | None) -> Decision:
-    """Ignore the orphaned volumes and start a new service. Raises Failure (NOT_NOW) if that is not possible now."""
+    """Build the decision that starts a new service and ignores the volumes of a previous network with the same name.
+
+    Raises Failure (NOT_NOW) if the operator is not waiting for a decision about such volumes.
+    """
     return Decision(Action.IGNORE, _orphaned_volumes_token(network), reason=reason)
 
 

@@ -14,7 +14,7 @@ from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, refu
 from ccf_operator.model import user_keys
 
 SHARE_SIZE = 44
-"""A recovery share consists of its index and ten limbs. Each is a 32-bit little-endian number."""
+"""The size of a decrypted recovery share in bytes: an index and ten values, each a 32-bit little-endian number."""
 _SMALLEST_ENCRYPTED_SHARE = 256
 
 
@@ -28,9 +28,10 @@ class Certificate:
 
 
 def read_share(file: Path) -> bytes:
-    """Return a decrypted recovery share. Raise Failure for anything else.
+    """Return the decrypted recovery share in a file. Raises Failure if the content does not have the form of a share.
 
-    If the submitted shares do not combine, CCF discards the shares of all members.
+    The check matters because one bad share affects everyone. If CCF cannot combine the submitted shares, it discards
+    the shares of all members.
     """
     raw, name = read_bytes(file, "the decrypted share"), name_of(file)
     if (share := decode_binary(raw, name, _is_share)) is not None:
@@ -46,7 +47,7 @@ def read_share(file: Path) -> bytes:
 
 
 def _is_share(value: bytes) -> bool:
-    # The index counts the recovery members, so its upper bytes are zero.
+    # A share starts with its index, which is at most the number of recovery members. Its upper two bytes are zero.
     return len(value) == SHARE_SIZE and value[2:4] == b"\0\0"
 
 

@@ -22,7 +22,7 @@ Build = Callable[[Session, str], Awaitable[SigningRequest | str]]
 
 
 async def build_ack(session: Session, member: str) -> SigningRequest | str:
-    """Build an acknowledgement, or return a message if the member is already active."""
+    """Build the request that makes a member active, or return a message if the member is already active."""
     found = await proposal_messages.require_member(session, member, MemberStatus.ACCEPTED, MemberStatus.ACTIVE)
     if found.status == MemberStatus.ACTIVE:
         return "You are already an active member."

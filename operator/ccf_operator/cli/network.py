@@ -25,7 +25,8 @@ class Pod:
     machine: str | None
     running: bool
     helper_for: str | None = None
-    """For a helper pod that reads a volume, this is the UID of the network that owns it. Otherwise it is None."""
+    """The UID of the CCFNetwork that owns this pod, if the operator created the pod to read a volume. Otherwise None.
+    """
 
 
 @dataclass(frozen=True)

@@ -40,15 +40,20 @@ class OperatorPod:
 
     @property
     def version(self) -> str | None:
-        """The version in the image tag. The chart's version is no substitute: `image.tag` can select any release."""
+        """The operator's version according to the image tag, or None if the tag is not a version.
+
+        `chart_version` is not used as a fallback, because the chart value `image.tag` can select any release.
+        """
         found = _VERSION_TAG.search(self.image)
         return found.group(1) if found else None
 
 
 async def find_operator(kubectl: Kubectl) -> tuple[Lookup, list[OperatorPod]]:
-    """Search all namespaces or, if that is forbidden, the user's namespace and then the default one.
+    """Return the result of searching for the operator, and its running pods.
 
-    Raises KubectlFailed for every error other than a missing permission."""
+    The search covers all namespaces. If RBAC forbids that, it tries the user's namespace and then `DEFAULT_NAMESPACE`.
+    Raises KubectlFailed for every error other than a missing permission.
+    """
     pods = await _running(kubectl, "--all-namespaces")
     if pods is not None:
         return (Lookup.FOUND if pods else Lookup.NOT_FOUND), pods
@@ -59,7 +64,7 @@ async def find_operator(kubectl: Kubectl) -> tuple[Lookup, list[OperatorPod]]:
 
 
 async def _running(kubectl: Kubectl, *flags: str) -> list[OperatorPod] | None:
-    """Return None if the user may not list these pods."""
+    """Return the operator's running pods in the selected namespaces, or None if the user may not list pods there."""
     try:
         listed = json.loads(await kubectl.run("get", "pods", *flags, "--selector", SELECTOR, "--output", "json"))
     except KubectlFailed as error:

@@ -34,7 +34,11 @@ def _serialized(document: Any, form: Format, *, escaped: bool) -> str:
 
 
 def is_safe_to_print(text: str) -> bool:
-    """Return whether the standard output writes the text as UTF-8, and a terminal would only display it."""
+    """Return whether text can be printed without escaping.
+
+    The standard output must encode the text to the same bytes as UTF-8, and the text must contain no control characters
+    that a terminal would interpret.
+    """
     try:
         return text.encode(sys.stdout.encoding or "utf-8") == text.encode() and escape_controls(text) == text
     except UnicodeError:

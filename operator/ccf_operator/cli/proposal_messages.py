@@ -143,7 +143,11 @@ def renewal(session: Session, days: int | None) -> list[Action]:
 
 
 async def replacements(session: Session) -> list[Action]:
-    """Return the `node_changes` that are due now or, if there are none, the `row_removals`. Raises Failure."""
+    """Return the actions for the proposal of `kubectl ccf trust`, which is empty if nothing needs to change.
+
+    These are the actions that trust and remove nodes (`node_changes`). If there are none, they are the actions that
+    clean up after terminated joiners (`row_removals`). Raises Failure if the service's table of nodes cannot be read.
+    """
     network = session.network
     try:
         rows = parse_nodes(await session.get("/node/network/nodes"))
@@ -155,7 +159,10 @@ async def replacements(session: Session) -> list[Action]:
 
 
 def row_removals(status: NetworkStatus, network: str, uid: str, rows: Iterable[NodeRow]) -> list[Action]:
-    """Remove the Pending rows of terminated joiners, once there are enough of them to justify a vote."""
+    """Return the actions that delete terminated joiners that are still Pending from the service's table of nodes.
+
+    The result is empty until there are enough such rows to justify a vote by the members.
+    """
     return [gov_api.remove_node(node) for node in rows_for_members(abandoned_rows(status, network, uid, rows))]
 
 
@@ -229,10 +236,13 @@ def propose_actions(session: Session, actions: Sequence[Action]) -> SigningReque
 
 
 def vote(session: Session, one: Proposed, member: str, source: str, words: str) -> SigningRequest:
-    """Build a ballot. `words` describes the ballot to the member.
+    """Build the request for a ballot on a proposal.
+
+    `source` is the JavaScript of the ballot, and `words` describes it to the member, such as "A vote for".
 
     Raises Failure if the proposal is not open. Unless the ballot is a vote against, it also raises Failure if the
-    proposal opens a fork, trusts a foreign node or comes too early.
+    proposal opens a fork, opens the service before the operator is ready, or trusts a node that is unknown to the
+    operator or cannot join.
     """
     if one.state != VotingState.OPEN:
         raise Failure(

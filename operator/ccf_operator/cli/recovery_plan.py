@@ -287,7 +287,10 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
 
 
 def _is_loss_assessed(attempt: Attempt) -> bool:
-    """Return whether all results have been evaluated. Only then does an empty `possible_loss` mean no loss."""
+    """Return whether the operator has finished assessing the possible data loss of an attempt.
+
+    Until then, an empty `possible_loss` does not mean that no data is lost.
+    """
     waits = attempt.phase is AttemptPhase.AWAITING_APPROVAL and bool(recovered_candidates(attempt.candidates))
     return attempt.winner is not None or waits
 

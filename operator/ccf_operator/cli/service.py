@@ -112,7 +112,11 @@ def require_members_requested(network: Network) -> None:
 
 
 def _require_known_step(network: Network) -> None:
-    """An unknown reason may be a new kind of doubt, so it passes only if the operator explicitly asks the members."""
+    """Raise Failure (NOT_NOW) if a newer operator reports a recovery phase or reason that this plugin does not know.
+
+    An unknown reason could mean that it is unsafe to accept the service. It is tolerated only if the status explicitly
+    asks the members to accept the service or to submit their shares.
+    """
     attempt, required = network.status.attempt, network.status.required_action
     if attempt is None:
         return
@@ -133,9 +137,10 @@ def check(
     node_answers: Mapping[str, NodeAnswers],
     known: KnownService = NOTHING,
 ) -> list[Check]:
-    """Check that `node` runs the service that the operator and the member expect, and look for forks.
+    """Run the safety checks that precede signing, and return the result of each.
 
-    The known TxID needs a query to the node, so `cli.known_transaction` checks it.
+    They check that `node` runs the service that the operator and the member expect, and look for forks. `known.tx_id`
+    is not checked here because that needs a request to the node (see `cli.known_transaction`).
     """
     answers = node_answers[node]
     checks = [_check_node_identity(network, node, answers), _check_service_key(expected, answers)]

@@ -51,7 +51,10 @@ class SigningResult:
 
 
 def document(network: str, member: str, done: Sequence[SigningResult], nothing: str = "") -> dict[str, Any]:
-    """Return a member command's result for JSON or YAML output. `nothing` explains why nothing was signed."""
+    """Return a member command's result for JSON or YAML output.
+
+    `done` holds the messages that were sent. If there are none, `nothing` is the explanation for the user.
+    """
     return {
         "network": network,
         "member": member,

@@ -23,16 +23,19 @@ _OMIT = object()
 
 
 def read_status(model: type[Model], status: Any, owner: str) -> Model:
-    """Read the status of the object named `owner`. Raises Failure if it is malformed.
+    """Parse the status of the object named `owner`, ignoring unknown fields. Raises Failure if it is malformed.
 
-    An unknown enum value keeps its text and equals no known member. Before you sign because a value is *not* a certain
-    member, check `is_unknown`.
+    An unknown enum value keeps its text and equals no known value. A check such as `reason != X` therefore passes for
+    it. If such a check allows signing, also call `is_unknown`.
     """
     return _validate(model, _prepare(model, status, _unknown_member), f"status of {owner}")
 
 
 def read_spec(model: type[Model], spec: Any, owner: str) -> Model:
-    """Read the `known_parts` of a spec. Raises Failure if they are malformed."""
+    """Parse the spec of the object named `owner`, ignoring unknown fields and fields with unknown enum values.
+
+    Raises Failure if the rest is malformed.
+    """
     return _validate(model, known_parts(model, spec), f"spec of {owner}")
 
 
@@ -78,7 +81,7 @@ def _prepare(kind: Any, value: Any, unknown: Callable[[Any, str], Any]) -> Any:
 
 
 def _is_member(kind: type[StrEnum], text: str) -> bool:
-    """An OpenEnum accepts any text, as its member OTHER."""
+    """Return whether the enum `kind` accepts this text. An `OpenEnum` accepts unknown text as OTHER."""
     try:
         kind(text)
     except ValueError:
@@ -87,7 +90,10 @@ def _is_member(kind: type[StrEnum], text: str) -> bool:
 
 
 def _unknown_member(kind: Any, text: str) -> Any:
-    """Create an instance of an enum that is none of its members, in the way that `enum.Flag` does."""
+    """Return an instance of the enum `kind` that holds `text` but equals none of the declared members.
+
+    `enum.Flag` creates instances in the same way. If `kind` is a `Literal` instead of an enum, return the text itself.
+    """
     if not isinstance(kind, type):
         return text
     member: Any = str.__new__(kind, text)

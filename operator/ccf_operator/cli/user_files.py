@@ -19,7 +19,7 @@ _JSON_FIELDS = ("value", "result", "signature", "share", "plaintext")
 
 @contextmanager
 def refusing_bad_input() -> Iterator[None]:
-    """Turn the errors of the readers into a Failure."""
+    """Convert a BadInput or LimitExceeded that is raised inside the context into a Failure (USAGE)."""
     try:
         yield
     except (BadInput, limits.LimitExceeded) as error:
@@ -28,12 +28,16 @@ def refusing_bad_input() -> Iterator[None]:
 
 
 def name_of(file: Path) -> str:
-    """Return what messages call the file."""
+    """Return the name of a file for use in messages: its path, or "The standard input" for `-`."""
     return "The standard input" if str(file) == "-" else str(file)
 
 
 def read_bytes(file: Path, what: str, limit: limits.Limit = limits.KEY_FILE, fix: str | None = None) -> bytes:
-    """Return the content of the file that holds `what`. Raise Failure, with `fix` if the file cannot be opened."""
+    """Return the content of a file, or of the standard input for `-`.
+
+    Raises Failure if the file cannot be read or exceeds `limit`. `what` describes the file in the error message, such
+    as "the signature". `fix` replaces the default advice for a file that cannot be read.
+    """
     try:
         with refusing_bad_input():
             if str(file) != "-":
@@ -54,9 +58,10 @@ def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None
 
 
 def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
-    """Return the binary value in a file, or None if no reading of the file `fits`. Raise Failure for invalid JSON.
+    """Decode a binary value, such as a signature or a share, from `raw`, the content of the file called `name`.
 
-    The value can be raw, with or without a final newline, or hex or base64 text, alone or in a JSON object.
+    The value can be binary, with or without a final newline. It can also be hex or base64 text, alone or in a JSON
+    object. Return the first decoding that `fits` accepts, or None if there is none. Raises Failure for invalid JSON.
     """
     text = decode_ascii_parts(raw).strip()
     if text.isascii() and "".join(text.split()).isprintable():

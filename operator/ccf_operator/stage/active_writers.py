@@ -31,7 +31,7 @@ Footprint = dict[str, tuple[int, int]]
 
 
 class ActiveWriterFound(Exception):
-    """A node still writes to the volume or still responds. `alive` holds the names of the nodes that are known."""
+    """A node still writes to the volume or still responds. `alive` names those nodes, if they could be identified."""
 
     def __init__(self, why: str, alive: Iterable[str]) -> None:
         super().__init__(why)
@@ -54,9 +54,11 @@ def record_files(volume: Path, plan: StagePlan) -> WrittenFiles:
 def require_no_active_writers(
     volume: Path, plan: StagePlan, first: WrittenFiles, sleep: Callable[[float], None] = time.sleep
 ) -> None:
-    """Raise ActiveWriterFound if a previous node responds, or if a ledger file changed since `first`. Raises OSError.
+    """Raise ActiveWriterFound if a previous node responds, or if a ledger file changed since the listing `first`.
 
-    Unless the exit of every previous node was reported, wait until SECONDS_BETWEEN have passed since `first`.
+    The previous nodes are those in `plan.former`, whose exit the kubelet did not report. If there are any, the second
+    listing waits until `SECONDS_BETWEEN` have passed since the first, so that a running node has time to write. Raises
+    OSError.
     """
     if plan.former:
         answering = _responding_nodes(plan.former)
@@ -103,7 +105,10 @@ def _responding_nodes(former: tuple[Former, ...]) -> list[Former]:
 
 
 def _responds(one: Former) -> bool:
-    """Return whether the server at the address presents this node's key. A pod that reuses the address has another."""
+    """Return whether a previous node still runs at its last address.
+
+    The server there must present a certificate with that node's key, because another pod may have reused the address.
+    """
     from ccf_operator.model.identity import BadCertificate, node_id
 
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

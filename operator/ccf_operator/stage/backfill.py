@@ -29,14 +29,15 @@ from ccf_operator.stage.volume_check import check_volume
 
 
 class NotFilled(Exception):
-    """No files were received, or they are not the ledger that the snapshot belongs to."""
+    """The backfill failed: no files were received, or they are not the ledger that the node's snapshot belongs to."""
 
 
 def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive) -> None:
-    """Complete the ledger of a joiner's generation. Do nothing if it is already complete.
+    """Add the ledger files from before a joiner's starting snapshot to its generation, unless it already has them.
 
     `volume` is read-only. The history and checkpoint directories are writable at the same relative paths under
-    `writable`. An interrupted run resumes on the next call. Raises NotFilled or OSError.
+    `writable`. `receive` gets files from a sender pod. An interrupted run resumes on the next call. Raises NotFilled or
+    OSError.
     """
     check_volume(volume)
     generation = volume / directory_name(plan.generation)
@@ -62,7 +63,11 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
 
 @dataclass(frozen=True)
 class _Incoming:
-    """The directory that receives the ledger files up to a snapshot, and the later files that hold its evidence."""
+    """Collects and verifies the ledger files up to `snapshot` in a temporary directory.
+
+    It also collects the later files up to the snapshot's evidence, which is the entry that records the snapshot's
+    digest.
+    """
 
     writable: Path
     directory: Path
@@ -72,7 +77,10 @@ class _Incoming:
     reading: Reading
 
     def fetched(self, own_ledger: Path, service_certificate: str | None) -> Sequence[LedgerFile] | None:
-        """Download the files from nodes of this service (PEM). Return None if a sender must provide the rest.
+        """Download the ledger files up to the snapshot from other nodes, verify them, and return them.
+
+        Return None if files are missing or fail verification. A sender pod must then provide them.
+        `service_certificate` (PEM) identifies the service whose nodes are accepted as sources.
 
         `own_ledger` is the directory that this volume's node writes. It holds the snapshot's evidence as soon as the
         node is trusted, while other nodes serve the evidence only after its file is closed.

@@ -23,7 +23,10 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say, survey_on_volume
 
 AT_A_TIME = 8
-"""The number of files in one step. The caller waits for the current step to finish, and reports no progress then."""
+"""The number of files that the background thread surveys in one step.
+
+The number is small because, when the transfer ends, the caller waits for the current step and reports no progress.
+"""
 _POLL_BACKOFF = Backoff(0.1, 1.0)
 """Seconds between two checks for new files while none arrive."""
 

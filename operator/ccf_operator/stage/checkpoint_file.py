@@ -1,4 +1,4 @@
-"""Stores the survey checkpoints of a volume in `verified/ledger.json`.
+"""Stores a volume's checkpoints, which record the ledger files that are already verified, in `verified/ledger.json`.
 
 The file only saves time. A missing, partial or invalid file is ignored, so it is not synced to disk. A file that a
 later release wrote is neither used nor changed.
@@ -50,9 +50,10 @@ def _is_newer(directory: Path) -> bool:
 
 
 def forget_verified(volume: Path) -> None:
-    """Delete the checkpoints, so that the next survey reads the whole ledger.
+    """Delete the volume's checkpoint file, so that the next survey verifies the whole ledger.
 
-    Errors are ignored. Deletion works on a full disk, and no node can start on a disk where it fails.
+    A file that a later release wrote is kept. It is safe to ignore errors: deletion works even on a full disk, and a
+    disk on which it fails is too broken for a node to start.
     """
     if _is_newer(volume / VERIFIED):
         return

@@ -1,7 +1,8 @@
-"""Checks previously verified files against their digests while a candidate is already running.
+"""Checks previously verified ledger files against their digests while a recovery candidate is already running.
 
-`stage` lists the files that it had no time to check in the candidate's generation. Later changes to the volume's
-checkpoints do not affect this list.
+To start the candidate sooner, the `stage` container checks such files only until a deadline. It writes the list of the
+remaining files into the candidate's generation, and the `compare` command checks them later. The list includes the
+digests, so later changes to the volume's checkpoints do not affect it.
 """
 
 from __future__ import annotations
@@ -36,9 +37,10 @@ def list_uncompared(volume: Path, generation: Path, files: Sequence[KnownFile]) 
 def compare(
     volume: Path, writable: Path, generation: int, reading: Reading, clock: Callable[[], float] = time.time
 ) -> None:
-    """Check every byte of the listed files. If they are unchanged, mark the ledger as just verified.
+    """Check every byte of the files that `list_uncompared` recorded for a generation against their digests.
 
-    Raises Changed after it deletes the volume's checkpoints. Raises OSError or ValueError if the list is unreadable.
+    If all match, update the time at which the volume's ledger was last verified. If one differs, delete the volume's
+    checkpoints and raise Changed. Raises OSError or ValueError if the list is unreadable.
     """
     check_layout(volume)
     began = clock()

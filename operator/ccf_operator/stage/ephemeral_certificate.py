@@ -16,7 +16,7 @@ _VALID = timedelta(days=1)
 
 @dataclass(frozen=True)
 class EphemeralCertificate:
-    """`der` is the certificate alone. `pem` is the certificate followed by its private key."""
+    """A temporary TLS certificate. `der` is the certificate alone. `pem` also includes its private key."""
 
     der: bytes
     pem: bytes

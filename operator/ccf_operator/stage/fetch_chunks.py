@@ -31,7 +31,10 @@ def fetch_chunks(
     say: Say,
     reading: Reading,
 ) -> None:
-    """Download the files that follow a generation's history, up to the evidence of the snapshot at `request.least`.
+    """Download the committed ledger files that a generation's history lacks, up to the seqno `request.evidence`.
+
+    Files up to the snapshot at `request.least` go into the history directory. Later files are needed only to verify
+    that snapshot, and go into the evidence directory.
 
     `sources` are `host:port` addresses, tried in order. Each must present a certificate that this service (PEM)
     endorsed. The download stops at the first file that no source serves. A file gets its final name only when it is
@@ -88,7 +91,7 @@ def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Of
 
 
 def _beginning_at(node: NodeFiles, first: int) -> Offer | None:
-    """Return the node's file that starts at `first`.
+    """Return the node's offer of the committed file that starts at seqno `first`, or None if it has no such file.
 
     A redirect to another node is not followed. That node may be gone, and the running nodes are queried anyway.
     """

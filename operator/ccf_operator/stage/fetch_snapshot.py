@@ -43,8 +43,10 @@ class SnapshotFetcher:
     reading: Reading = field(default_factory=Reading)
 
     def newest_proven(self, survey: Survey, after: int) -> SnapshotFile | None:
-        """Fetch the newest snapshot after seqno `after` that the surveyed ledger verifies and has committed
-        files for.
+        """Download and return the newest available snapshot after seqno `after` that the surveyed ledger verifies.
+
+        The ledger must record the snapshot's digest, and its committed files must reach the snapshot's seqno. Return
+        None if no source has such a snapshot.
         """
         evidenced = (one for one in survey.verified.snapshots if one.seqno in survey.snapshots)
         newer = [one for one in evidenced if after < one.seqno <= survey.committed_end]
@@ -56,7 +58,8 @@ class SnapshotFetcher:
             )
             return [offer for offer in offers if offer is not None]
 
-        # Accept any source, because a candidate that lost has the certificate of another service.
+        # The ledger verifies the download, so the source's certificate is not checked. This also allows a download from
+        # a candidate that was not selected, whose certificate belongs to another service.
         return self._first(None, ask, lambda snapshot: is_proven(snapshot, survey)) if wanted else None
 
     def newest_signed(self, service_certificate: str, least: int) -> SnapshotFile | None:

@@ -1,6 +1,7 @@
 """Manages the generations on a volume, each stored in `gen-<n>/{manifest.json,ledger,snapshots,history}`.
 
-A node claims a generation by creating its manifest. No other node ever writes to that generation.
+The plan, which the operator writes, assigns a generation to a node. The node's `stage` container claims (reserves) that
+generation by creating its manifest. No other node ever writes to that generation.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ MANIFEST = "manifest.json"
 SURVEY = "survey.json"
 
 CLAIMS = 8
-"""The maximum number of claims in a report. The newest ones show how far the plan is behind the volume."""
+"""The maximum number of claimed generations that an `Outdated` error lists.
+
+The newest ones are listed, because they show how far the plan is behind the volume.
+"""
 
 
 class Claimed(Exception):
@@ -47,9 +51,10 @@ class Missing(Exception):
 
 
 def claim(volume: Path, plan: StagePlan) -> Path:
-    """Claim the plan's generation and return its directory. Raises Claimed or OSError.
+    """Reserve the plan's generation for this node by creating its directory and manifest. Return the directory.
 
-    An interrupted claim still counts, because a second run could not distinguish its files from those of a node.
+    Raises Claimed if the directory is not empty, even if an interrupted run of the same plan filled it. A second run
+    cannot distinguish those files from files that a node wrote. Raises OSError.
     """
     directory = volume / directory_name(plan.generation)
     manifest = {**plan.recorded, "claimedAt": datetime.now(UTC).isoformat(timespec="seconds")}
@@ -152,7 +157,10 @@ def lineage_ledgers(volume: Path, plan: StagePlan) -> list[Path]:
 
 
 def foreign_generations(volume: Path, plan: StagePlan) -> list[str]:
-    """Return a sentence for each generation of the lineage whose manifest is unreadable or names another network."""
+    """Return a problem message for each generation in the plan's lineage that may belong to another network.
+
+    This is the case if its manifest is unreadable or has the UID of another CCFNetwork.
+    """
     found = []
     for number in plan.lineage:
         try:
@@ -166,10 +174,11 @@ def foreign_generations(volume: Path, plan: StagePlan) -> list[str]:
 
 
 def copy_tail(lineage: Lineage, directory: Path) -> list[str]:
-    """Copy the uncommitted files of the lineage into the new ledger, and return their names. Raises OSError.
+    """Copy the uncommitted files of the lineage into the new generation's ledger, and return their names.
 
-    The `.recovery` suffix is removed. A lineage belongs to a service that was open, and CCF would ignore files with
-    that suffix and lose their entries (CCF facts §8.8).
+    The copies have no `.recovery` suffix. CCF would treat files with that suffix as leftovers of an unfinished recovery
+    and ignore them (CCF facts §8.8). That would lose entries, because the lineage belongs to a service that was open.
+    Raises OSError.
     """
     target = directory / LEDGER
     for file in lineage.tail:

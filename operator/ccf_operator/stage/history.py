@@ -51,9 +51,10 @@ def snapshot_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
 def find_starting_point(
     directories: Sequence[Path], lineage: Lineage, found: Survey, least: int, say: Say
 ) -> StartingPoint | None:
-    """Return the newest usable snapshot with a seqno of at least `least`, or None.
+    """Return the newest usable snapshot in `directories` with a seqno of at least `least`, or None.
 
-    `found` is the survey of `lineage`. Raises OSError.
+    A snapshot is usable if `lineage` has all committed files up to it, and if `found`, the survey of `lineage`,
+    verifies it. The result includes those files. Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
@@ -91,9 +92,10 @@ def link_files(files: Iterable[LedgerFile], directory: Path, otherwise: Callable
 
 
 def symlink_or_copy(source: Path, target: Path) -> None:
-    """Create a relative symbolic link to a file, or copy the file if the file system has no symbolic links.
+    """Create a relative symbolic link to `source` at `target`, or a copy if the file system has no symbolic links.
 
-    Use this only if the link is not needed after the source generation is deleted.
+    Unlike a hard link, the link breaks when the generation that holds `source` is deleted. Use this function only if
+    `target` is no longer needed by then.
     """
     try:
         target.symlink_to(os.path.relpath(source, target.parent))

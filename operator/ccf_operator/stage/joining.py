@@ -1,9 +1,10 @@
 """Gives a joiner a snapshot and the ledger before it, so that CCF does not have to replicate the whole ledger.
 
-A volume with a ledger of the same service already has both, and one from an earlier service has the start of the
-ledger. A missing snapshot is downloaded from a node. Everything else is sent from another node's volume. The ledger's
-signatures must verify all of it. If the plan enables backfill, the joiner starts with only a snapshot, and the ledger
-follows later (see `backfill`).
+If the joiner's volume holds a ledger of the same service, both can come from the volume itself. If it holds a ledger of
+an earlier service, the start of the ledger can. A missing snapshot is downloaded from a node. A sender pod sends
+everything else from another node's volume (see `transfer`). All of it is verified against the ledger's signatures.
+
+If the plan enables backfill, the joiner starts with only a snapshot, and the ledger follows later (see `backfill`).
 """
 
 from __future__ import annotations
@@ -51,7 +52,10 @@ PARTIAL = ".part"
 """The suffix of a file that is being received. It prevents the file from being used as a ledger file or snapshot."""
 
 FREE_SPACE_FACTOR = 1.5
-"""Free space of this multiple of the known ledger size is enough. With less, a sender reports the exact size."""
+"""The free space that a joiner needs to download its snapshot from a node, as a multiple of the known ledger size.
+
+With less space, the joiner gets the snapshot from a sender pod, which reports exactly how much space is needed.
+"""
 
 
 class NoSnapshot(Exception):
@@ -64,8 +68,9 @@ class Part(StrEnum):
     ALL = "All"
     SNAPSHOT = "Snapshot"
     CHUNKS = "Chunks"
-    """The ledger files before the snapshot at `least`, which the volume already has, and the files with its
-    evidence.
+    """Only ledger files, because the volume already has the snapshot at `HistoryRequest.least`.
+
+    These are the files up to that snapshot, and the later files up to the entry that records its digest.
     """
 
 
@@ -89,7 +94,10 @@ Receive = Callable[[HistoryRequest, Path], bool]
 
 
 def files_with_evidence(ledger: Lineage, request: HistoryRequest) -> list[LedgerFile]:
-    """Return the files after the requested snapshot, up to the one that holds its evidence."""
+    """Return the ledger files that are needed to verify the snapshot at seqno `request.least`.
+
+    These are the files after the snapshot, up to the one with the entry that records its digest (`request.evidence`).
+    """
     return [file for file in (*ledger.committed, *ledger.tail) if request.least < file.first <= request.evidence]
 
 
@@ -165,9 +173,11 @@ def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading)
 
 
 def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | None) -> int | None:
-    """Return the minimum seqno of a snapshot that is worth downloading, or None if the volume's `own` is enough.
+    """Return the minimum seqno of a snapshot that is worth downloading, or None if no download is worthwhile.
 
-    A recent snapshot is replaced only if the new one saves more bytes of ledger replication than a snapshot's size.
+    `own` is the best snapshot on the volume. If it is missing or older than `history.recent_snapshot`, any recent
+    snapshot is worthwhile. Otherwise, a newer snapshot must let the joiner skip more bytes of ledger than the download
+    costs. The size of `own` is the estimate of that cost.
     """
     if own is None or own.snapshot.seqno < history.recent_snapshot:
         return max(history.least_snapshot or 0, history.recent_snapshot)
@@ -180,8 +190,10 @@ def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | 
 def _fetched(
     generation: Path, history: HistoryPlan, own: Lineage, found: Survey, least: int, say: Say, reading: Reading
 ) -> int | None:
-    """Download a snapshot at or after `least` that the `own` ledger verifies, link its history, and return
-    its seqno.
+    """Download a snapshot at or after seqno `least` that the volume's own ledger verifies, and return its seqno.
+
+    `found` is the survey of that ledger, `own`. The files of `own` up to the snapshot become the generation's history.
+    Return None if no node has such a snapshot.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to
 
@@ -195,7 +207,10 @@ def _fetched(
 
 
 def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
-    """Make the directory hold exactly these files. Received files may have replaced some earlier links."""
+    """Make `directory` hold exactly the files `chunks`: delete all others, and link those that are missing.
+
+    Links that were created earlier can be missing, because a transfer may have replaced them with received files.
+    """
     keep_files(directory, chunks)
     link_files((chunk for chunk in chunks if not (directory / chunk.path.name).exists()), directory, copy_file)
 
@@ -219,10 +234,11 @@ def _own_starting_point(
 
 
 def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> tuple[Lineage, Survey] | None:
-    """Return the volume's ledger and its survey if all its committed entries are in the target service's ledger.
+    """Return the ledger on the volume and its survey, or None if a joiner cannot reuse that ledger.
 
-    Committed entries are permanent, except after a recovery that accepted data loss. The recovered ledger can then end
-    before this one does.
+    The ledger must be intact and belong to the service that `history.service` names. It must also end no later than
+    `history.until`, if that is set. A recovery that accepted data loss can drop committed entries, so a longer ledger
+    may hold entries that the target service does not have.
     """
     directories = ledger_directories(volume, history.lineage)
     if history.service is None or not directories or not all(directory.is_dir() for directory in directories):
@@ -234,10 +250,11 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
 
 
 def files_of_earlier_service(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """Return the files that may start the target service's ledger, from a volume that missed a recovery.
+    """Return the intact committed files of a volume that was not part of the last recovery, for reuse by a joiner.
 
-    They may belong to a branch that the recovery did not choose. Only the files received after them can verify this.
-    Raises OSError.
+    The files hold the ledger of an earlier service, which is normally the start of the target service's ledger. They
+    may instead belong to a branch that the recovery did not choose. The caller finds out when it verifies them together
+    with the later files that it receives. Raises OSError.
     """
     directories = [path for path in ledger_directories(volume, history.lineage) if path.is_dir()]
     files, until = chain(read_lineage(directories).committed), history.until
@@ -271,10 +288,12 @@ def _files_of_earlier_joiners(
 
 
 def _clean_up_earlier_joiners(volume: Path, needed: Set[str]) -> None:
-    """Delete snapshots and temporary files of joiners that never wrote, except in the `needed` generations.
+    """Free disk space by deleting the snapshots and temporary files of earlier joiners that never wrote a ledger.
 
-    If such a joiner starts late, it replicates the ledger or is rejected. Its ledger files are kept, because they may
-    be the last copy of another service's ledger.
+    Generations whose directory names are in `needed` are skipped. Unfinished backfills are deleted in all generations.
+
+    Deleting a snapshot is safe: if such a joiner still starts, it replicates the ledger or is rejected. Its history is
+    kept, because those files may be the last copy of another service's ledger.
     """
     for unproven in volume.glob(f"gen-*/{HISTORY}/{INCOMING}"):
         shutil.rmtree(unproven, ignore_errors=True)

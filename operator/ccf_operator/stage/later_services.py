@@ -27,7 +27,11 @@ Read = Callable[[Lineage], "Survey"]
 
 
 class PossibleOpening(NamedTuple):
-    """A generation that may hold an opened service. `why` explains it, and `opened` is the service key if confirmed."""
+    """Reports that the generation of a failed attempt may hold a service that was opened.
+
+    `why` is the explanation for users. `opened` is the key of that service if the ledger proves that it was opened. It
+    is None if the ledger is too damaged to tell.
+    """
 
     why: str
     opened: str | None = None

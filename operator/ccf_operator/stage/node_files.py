@@ -26,7 +26,11 @@ from ccf_operator.stage.surveying import Say
 
 @dataclass(frozen=True)
 class Patience:
-    """Timeouts in seconds: for a connection, for each response, and for a better offer after the first one."""
+    """The timeouts, in seconds, for getting a file from other nodes.
+
+    `connection` limits connecting, and `answer` limits each response. `better` is how long to wait for another node to
+    offer a newer file after one node has made an offer.
+    """
 
     connection: float
     answer: float
@@ -41,9 +45,9 @@ AMPLE = Patience(connection=5.0, answer=30.0, better=30.0)
 _MAX_RESPONSE_BYTES = 1 << 16
 """The maximum number of bytes to read from a response that is not file content."""
 _LONGEST_NAME = 255
-"""Characters of a file name on Linux."""
+"""The maximum length of a file name that a node can redirect to. This is the limit on Linux."""
 _LONGEST_SIZE = 19
-"""Digits of a file size, which has 63 bits."""
+"""The maximum number of digits in a file size that a node reports. This is enough for any 63-bit number."""
 
 
 class FileUnavailable(Exception):
@@ -84,7 +88,10 @@ class NodeFiles:
         self._connection.close()
 
     def find(self, directory: str, query: str = "") -> str | None:
-        """Return the file name that the node redirects a search to, or None if it has none or names another node."""
+        """Search for a file at the endpoint `directory`, and return the file name that the node redirects to.
+
+        Return None if the node has no matching file, or if it redirects the search to another node.
+        """
         response, _ = self._get(directory + query)
         if response.status != HTTPStatus.PERMANENT_REDIRECT:
             return None
@@ -95,10 +102,11 @@ class NodeFiles:
         return name if parent == directory and len(name) <= _LONGEST_NAME else None
 
     def offer(self, path: str, seqno: int) -> Offer | None:
-        """Return the file at a path, which ends with this entry, or None if the node does not serve it.
+        """Ask the node for the size of the file at `path`, and return an Offer, or None if it does not serve the file.
 
-        The size comes from the `Content-Range` of a request for the first byte. HEAD would make the node read and hash
-        the whole file to compute an ETag.
+        `seqno` is the last seqno in the file, and is only copied into the result. The size comes from the
+        `Content-Range` of a request for the first byte. HEAD would make the node read and hash the whole file to
+        compute an ETag.
         """
         response, _ = self._get_range(path, 0, 1)
         size = response.getheader("content-range", "").rpartition("/")[2]

@@ -61,10 +61,11 @@ def refuse_full_volume(volume: Path, plan: StagePlan) -> None:
 
 
 def require_writable(directory: Path) -> None:
-    """Write what CCF needs to start, and discard it. Raises OSError.
+    """Check that a node can write in `directory`, by creating as many files and bytes as CCF needs to start.
 
-    This detects what the number of free bytes does not show: a quota, exhausted inodes, and a full file system that
-    reports no statistics. The files have no names, so a crash leaves nothing behind.
+    Raises OSError if that fails. This detects what the number of free bytes does not show: a quota, exhausted inodes,
+    and a full file system that reports no statistics. The files are temporary and have no names, so a crash leaves
+    nothing behind.
     """
     with ExitStack() as stack:
         files = [stack.enter_context(tempfile.TemporaryFile(dir=directory)) for _ in range(FILES_CREATED_BY_CCF)]
@@ -85,10 +86,10 @@ def measure_room(volume: Path, ledger: Lineage) -> DiskSpaceReport:
 
 
 def require_room_for_ledger(generation: Path, plan: StagePlan) -> DiskSpaceReport:
-    """Check and return the disk space for a joiner or first node with a prepared generation.
+    """Check that the volume of a joiner or a first node has space for the ledger, and return the measured space.
 
-    The volume needs space for the part of the ledger that its history lacks, which the node or a backfill writes later.
-    Raises NoRoom or OSError.
+    Call this after `generation` is prepared. The volume needs space for the part of the ledger that the generation's
+    history lacks, which the node or a backfill writes later. Raises NoRoom or OSError.
     """
     room = measure_room(generation, read_lineage([generation / HISTORY] if plan.history is not None else []))
     if plan.least_ledger_bytes is not None and room.free_bytes is not None:

@@ -31,13 +31,19 @@ from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole
 from ccf_operator.stage.volume_check import check_volume
 
 REMOVED = "removed"
-"""An empty marker file, created in a generation before it is emptied, so that every later scrub reports it."""
+"""The name of an empty marker file that a scrubber creates in a generation before it deletes the generation's data.
+
+The marker lets every later scrub report the generation as removed, even if this scrub is interrupted.
+"""
 
 NAMED_SNAPSHOTS = 8
 """The maximum number of verified snapshots in a report, and also of unverified ones."""
 
 NAMED_GENERATIONS = 64
-"""The maximum number of generations with snapshots in a report. Others appear after these are pruned."""
+"""The maximum number of earlier generations that a report lists as still holding snapshots.
+
+Later reports list the remaining ones, after the snapshots of the listed generations are deleted.
+"""
 
 
 @dataclass(frozen=True)
@@ -149,7 +155,11 @@ class _Verified(NamedTuple):
 
 
 def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) -> _Verified:
-    """Verify only the committed files, because the node still writes and renames the others."""
+    """Verify a generation's ledger with `read`, and return the survey, any damage and the size of the files.
+
+    Only the committed files are read, because the node still writes and renames the others. A gap between the committed
+    and the uncommitted files counts as damage.
+    """
     lineage = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     committed = replace(lineage, tail=(), set_aside=())
     for file in committed.committed[:1]:

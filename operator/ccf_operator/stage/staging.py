@@ -53,9 +53,11 @@ def _receive_nothing(_request: object, _generation: Path) -> bool:
 def stage(
     volume: Path, plan: StagePlan, say: Say, reading: Reading | None = None, receive: Receive = _receive_nothing
 ) -> Report:
-    """Prepare the plan's generation. Failures are returned in the report, and do not release the claim.
+    """Prepare the generation that the operator's plan assigns to a node, and return the report for the operator.
 
-    `reading` tracks the progress. `receive` gets the files that a joiner's volume lacks.
+    Failures are returned in the report instead of being raised. A generation that was claimed stays claimed after a
+    failure, so no node can use it. `reading` tracks the progress. `receive` gets the files that a joiner's volume
+    lacks.
     """
     reading = reading or Reading()
     try:

@@ -1,4 +1,7 @@
-"""Surveys the ledgers on a volume, reports progress, and uses checkpoints to skip files that were already verified."""
+"""Surveys the ledgers on a volume, reports progress, and uses checkpoints to skip files that were already verified.
+
+To survey a ledger is to read it offline and verify its signatures. A checkpoint records how far an earlier survey got.
+"""
 
 from __future__ import annotations
 
@@ -26,8 +29,9 @@ Say = Callable[..., None]
 """A log function. It takes the name of an event and its fields."""
 
 CHECKPOINT_MAX_AGE = 3 * 86400.0
-"""How long, in seconds, samples are enough to trust a verified file. The limit exists because disks corrupt data
-silently.
+"""How long, in seconds, a survey can skip a verified file after it compares only samples of the file's bytes.
+
+After this time, the whole ledger is read again, because a disk can silently corrupt the bytes between the samples.
 """
 
 
@@ -55,9 +59,10 @@ def survey_on_volume(
 def survey_all_bytes(
     volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> Survey:
-    """Like `survey_and_checkpoint`, but skip a file only if all its bytes match, however old the checkpoint is.
+    """Survey a lineage and store the checkpoints. Skip a verified file only if all its bytes are unchanged.
 
-    This detects the same damage as `survey_whole`. Raises OSError.
+    The age of the checkpoint does not matter. This detects the same damage as `survey_whole`, and is faster because
+    hashing a file takes less time than verifying it. Raises OSError.
     """
     return survey_with_comparison_deadline(math.inf, volume, lineage, say, reading, clock)[0]
 
@@ -65,9 +70,11 @@ def survey_all_bytes(
 def survey_with_comparison_deadline(
     seconds: float, volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
 ) -> tuple[Survey, Sequence[KnownFile]]:
-    """Like `survey_all_bytes`, but stop comparing files after `seconds`. Raises OSError.
+    """Survey a lineage and store the checkpoints, with at most about `seconds` spent on previously verified files.
 
-    Also return the files that were skipped without a comparison. The survey is valid only if they are unchanged.
+    Such a file is skipped if the digest of all its bytes is unchanged. When the time is up, the remaining ones are
+    skipped without that comparison. Return the survey and those remaining files. The survey is valid only if a later
+    comparison shows that they are unchanged. Raises OSError.
     """
     began, ledger = clock(), chain(lineage.committed)
     verified = read_verified(volume).matching_metadata(ledger)

@@ -7,7 +7,8 @@ import sys
 
 
 def exit_on_sigterm() -> None:
-    """Exit on SIGTERM. PID 1 in a container ignores the signal by default, and would keep running after pod
-    deletion.
+    """Install a signal handler that makes the process exit on SIGTERM.
+
+    PID 1 in a container ignores SIGTERM by default, and would keep running after its pod is deleted.
     """
     signal.signal(signal.SIGTERM, lambda number, _frame: sys.exit(128 + number))

@@ -65,9 +65,11 @@ class _Offered:
 
 
 def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
-    """Select the requested part of the newest suitable snapshot, the missing files before it, and its evidence.
+    """Select the files on this volume that answer a joiner's request.
 
-    Select nothing if any of it is missing from this volume. Raises OSError.
+    A complete answer has three parts: the newest suitable snapshot, the ledger files up to it that the joiner lacks,
+    and the later files that verify the snapshot. `request.part` can limit the answer to the snapshot or to the ledger
+    files. The result is empty if the volume lacks a suitable snapshot or any file before it. Raises OSError.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots
 
@@ -146,7 +148,11 @@ def _request(message: dict[str, object]) -> HistoryRequest:
 def _open(
     volume: Path, generation: int, request: HistoryRequest, opened: contextlib.ExitStack
 ) -> tuple[list[tuple[str, Path, BufferedReader | None]], int]:
-    """Return the files to send and the disk space that they need. Open those that the node could rename."""
+    """Return the files to send, and the disk space in bytes that the joiner needs.
+
+    Each file is a tuple of its target directory, its path and an open file or None. The running node can rename or
+    remove files that are not part of the history, so those are opened now, and `opened` closes them.
+    """
     while True:
         offered = _offer(volume, generation, request)
         try:
@@ -162,7 +168,7 @@ def _open(
 
 def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: BufferedReader | None, say: Say) -> None:
     with contextlib.nullcontext(opened) if opened is not None else path.open("rb") as file:
-        size = os.fstat(file.fileno()).st_size  # the last one is still being written
+        size = os.fstat(file.fileno()).st_size  # the node may still append to its newest file
         say("sending", directory=directory, file=path.name, size=size)
         _write_line(stream, {"directory": directory, "file": path.name, "size": size})
         while size and (piece := file.read(min(size, PIECE))):
@@ -244,7 +250,11 @@ class Receiver:
             one.result()
 
     def _receive_file(self, stream: BufferedIOBase, target: Path, size: int) -> Path:
-        """Write a file under a temporary name and return that path, because a truncated file can look complete."""
+        """Write the next `size` bytes of the stream to a temporary file next to `target`, and return that file's path.
+
+        The caller renames the file after it is synced. Under its final name, a truncated file could be mistaken for a
+        complete one.
+        """
         self.reading.expect(size)
         self.reading.enter(target.name)
         partial = target.with_name(target.name + PARTIAL)

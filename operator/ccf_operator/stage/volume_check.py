@@ -17,10 +17,10 @@ def check_volume(volume: Path) -> None:
 
 
 def check_layout(volume: Path) -> None:
-    """Raise NewerFormat if any generation has a newer layout. Raises OSError.
+    """Raise NewerFormat if a newer operator release wrote any generation in a layout that this release does not know.
 
-    One such generation is enough, because it may depend on the files of the others. A manifest without a version, such
-    as one that an administrator wrote, has version 1.
+    One such generation makes the whole volume unusable, because it may depend on the files of the other generations. A
+    manifest without a version, such as one that an administrator wrote, has version 1. Raises OSError.
     """
     for number in generation_numbers(volume):
         VOLUME_LAYOUT.check(read_manifest(volume, number).get("version"), generation(number))

@@ -41,8 +41,9 @@ def transition_service_to_open(next_identity: str, previous_identity: str | None
 
 
 def transition_node_to_trusted(node_id: str, valid_from: str, validity_period_days: int | None = None) -> Action:
-    """Trust a Pending node. `valid_from` is the start of its certificate's validity, as `certificate_time`
-    writes it.
+    """Build the action that makes a Pending node Trusted.
+
+    `valid_from` is the time from which the node's certificate is valid, in the format of `certificate_time`.
     """
     return _action(
         ActionName.TRANSITION_NODE_TO_TRUSTED, {"node_id": node_id, **_validity(valid_from, validity_period_days)}
@@ -50,7 +51,7 @@ def transition_node_to_trusted(node_id: str, valid_from: str, validity_period_da
 
 
 def remove_node(node_id: str) -> Action:
-    """Retire a Trusted node, or drop a Pending one."""
+    """Build the action that retires a Trusted node or deletes a Pending node."""
     return _action(ActionName.REMOVE_NODE, {"node_id": node_id})
 
 
@@ -72,7 +73,7 @@ def set_member(
     member_data: Any = None,
     recovery_role: str | None = None,
 ) -> Action:
-    """Add a member (or reset a known one to Accepted)."""
+    """Build the action that adds a member. For an existing member, the action resets the status to Accepted."""
     args = {
         "cert": certificate,
         "encryption_pub_key": encryption_public_key,
@@ -95,7 +96,10 @@ def set_recovery_threshold(threshold: int) -> Action:
 
 
 def set_js_app(metadata: Mapping[str, Any], modules: Mapping[str, str]) -> Action:
-    """Install a JavaScript application. `metadata` is as in CCF's app.json, and `modules` maps names to source code."""
+    """Build the action that installs a JavaScript application.
+
+    `metadata` has the format of CCF's app.json, and `modules` maps module names to source code.
+    """
     bundle = {
         "metadata": dict(metadata),
         "modules": [{"name": name, "module": source} for name, source in modules.items()],
@@ -108,17 +112,24 @@ def add_virtual_host_data(host_data: str) -> Action:
 
 
 def add_snp_host_data(host_data: str) -> Action:
-    """Allow a security policy by its hexadecimal SHA-256 digest. CCF does not need the policy text to admit a node."""
+    """Build the action that lets SEV-SNP nodes with a certain security policy join.
+
+    `host_data` is the hexadecimal SHA-256 digest of the policy. The policy text is left empty, because CCF does not
+    need it to admit a node.
+    """
     return _action(ActionName.ADD_SNP_HOST_DATA, {"host_data": host_data, "security_policy": ""})
 
 
 def add_snp_measurement(measurement: str) -> Action:
-    """Allow a launch measurement, in hexadecimal."""
+    """Build the action that lets SEV-SNP nodes with this launch measurement (hexadecimal) join."""
     return _action("add_snp_measurement", {"measurement": measurement})
 
 
 def add_snp_uvm_endorsement(did: str, feed: str, svn: str) -> Action:
-    """Allow the utility VMs that an issuer endorses in a feed, with at least the given security version number."""
+    """Build the action that lets SEV-SNP nodes join from certain utility VMs (the VMs that host the containers).
+
+    The issuer `did` must have endorsed the VM in `feed`, with a security version number of at least `svn`.
+    """
     return _action("add_snp_uvm_endorsement", {"did": did, "feed": feed, "svn": svn})
 
 

@@ -12,11 +12,17 @@ _BYTES, _TEXT, _ARRAY, _MAP, _TAG = 2, 3, 4, 5, 6
 _INDEFINITE, _BREAK = 31, 0xFF
 _UNTIL_BREAK = -1
 _EVALUATED_TAGS = frozenset({4, 5, 25, 28, 29, 30, 35, 36, 256})
-"""Fractions, references to other values, regular expressions and MIME messages. COSE uses none of them."""
+"""The tags that are rejected because `cbor2` would evaluate them at an unbounded cost.
+
+They stand for fractions, references to other values, regular expressions and MIME messages. COSE uses none of them.
+"""
 
 
 def check_structure(encoded: bytes) -> None:
-    """Raise ValueError unless `encoded` is exactly one value within CBOR_DEPTH and CBOR_VALUES."""
+    """Raise ValueError unless `encoded` is exactly one CBOR value that is safe to decode.
+
+    The value must not nest deeper than `CBOR_DEPTH`, contain more than `CBOR_VALUES` values, or use `_EVALUATED_TAGS`.
+    """
     at = values = 0
     missing = [1]  # for each open container, the number of values that it still needs; negative if a break ends it
     while missing:

@@ -36,5 +36,9 @@ def are_equivalent(some: Iterable[Action], others: Iterable[Action]) -> bool:
 
 
 def _stripped(value: object) -> object:
-    """Strip whitespace, because a file ends with a line break that the same value in a message may lack."""
+    """Return a string without its surrounding whitespace, and any other value unchanged.
+
+    A certificate that was read from a file ends with a line break. The same certificate from another source may not,
+    and the two must compare as equal.
+    """
     return value.strip() if isinstance(value, str) else value

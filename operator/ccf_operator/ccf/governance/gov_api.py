@@ -106,27 +106,33 @@ class Member:
 
 
 def proposal(member: Member, actions: Sequence[Action], *, created_at: int) -> Message:
-    """Propose `actions`, to be applied together. Signing the same actions again creates a new proposal."""
+    """Return a signed proposal of `actions`, which CCF applies together.
+
+    CCF treats the same actions, signed again, as a new proposal.
+    """
     return member.sign(messages.proposal(actions, created_at))
 
 
 def ballot(member: Member, proposal_id: str, source: str, *, created_at: int) -> Message:
-    """Cast a ballot: a JavaScript module that exports `vote(proposal, proposerId)`. See `YES` and `NO`."""
+    """Return a signed ballot. `source` is a JavaScript module that exports `vote(proposal, proposerId)`, like `YES`."""
     return member.sign(messages.ballot(member.member_id, proposal_id, source, created_at))
 
 
 def withdrawal(member: Member, proposal_id: str, *, created_at: int) -> Message:
-    """Withdraw an open proposal that this member submitted."""
+    """Return a signed message that withdraws an open proposal that this member submitted."""
     return member.sign(messages.withdrawal(proposal_id, created_at))
 
 
 def state_digest_update(member: Member, *, created_at: int) -> Message:
-    """Request the digest of the current state. `acknowledgement` signs the `stateDigest` in the reply."""
+    """Return a signed request for the digest of the service's state, which is the first step of activating a member.
+
+    Pass the `stateDigest` from CCF's reply to `acknowledgement`.
+    """
     return member.sign(messages.state_digest_update(member.member_id, created_at))
 
 
 def acknowledgement(member: Member, state_digest: str, *, created_at: int) -> Message:
-    """Acknowledge the state, which makes an accepted member active."""
+    """Return a signed acknowledgement of the service's state digest, which makes an Accepted member Active."""
     return member.sign(messages.acknowledgement(member.member_id, state_digest, created_at))
 
 
@@ -142,13 +148,17 @@ def recovery_share(member: Member, encrypted_share: str, *, created_at: int) -> 
 
 
 LONGEST_ERROR = 4000
-"""Characters of an error's text. It can include a constitution's stack trace, and it is written to the status."""
+"""The maximum length, in characters, of the message of a `GovernanceError`.
+
+The message is written to the status, and it can include a constitution's long stack trace.
+"""
 
 
 class Refusal(StrEnum):
     """The errors of CCF that callers handle specially (CCF facts §6).
 
-    A value is an error code. If one code has several causes, the value is a phrase of the message and is listed first.
+    Most values are CCF error codes. If CCF uses one code for several causes, the value is a phrase from the error
+    message instead. Phrases are listed before codes, because `GovernanceError.refusal` returns the first match.
     """
 
     MEMBER_NOT_ACTIVE = "Signer is not an ACTIVE member"
@@ -188,7 +198,10 @@ class GovernanceError(Exception):
 
 
 class AnswerRejected(GovernanceError):
-    """The client discarded an answer that is compressed or past a limit. The request may have been carried out."""
+    """The client discarded a response because it is compressed or exceeds a size limit.
+
+    CCF may still have applied the request.
+    """
 
     def __init__(self, request: str, message: str) -> None:
         super().__init__(request, 0, "AnswerRejected", message)
@@ -407,7 +420,11 @@ def _proposal(answer: Answer) -> Proposal:
 
 
 def _limit(path: str) -> limits.Limit:
-    """A member must be able to read any proposal that another member could submit."""
+    """Return the size limit for the response to a request for `path`.
+
+    The actions of a proposal have their own limit, because a member must be able to read any proposal that another
+    member could submit.
+    """
     return limits.PROPOSAL if path.endswith("/actions") else answer_limit(path)
 
 

@@ -76,37 +76,43 @@ def member_id(certificate_pem: str) -> str:
 
 
 def proposal(actions: Sequence[Action], created_at: int) -> Request:
-    """Propose `actions`, to be applied together."""
+    """Build the request that proposes `actions`, which CCF applies together."""
     payload = json.dumps({"actions": list(actions)}).encode()
     return Request(_path("/members/proposals:create"), MessageType.PROPOSAL, payload, created_at)
 
 
 def ballot(member: str, proposal_id: str, source: str, created_at: int) -> Request:
-    """Cast a ballot for the member with this ID. `source` is a module that exports `vote(proposal, proposerId)`."""
+    """Build the request that casts a ballot for the member whose ID is `member`.
+
+    `source` is a JavaScript module that exports `vote(proposal, proposerId)`.
+    """
     path = _path(f"/members/proposals/{proposal_id}/ballots/{member}:submit")
     payload = json.dumps({"ballot": source}).encode()
     return Request(path, MessageType.BALLOT, payload, created_at, proposal_id)
 
 
 def withdrawal(proposal_id: str, created_at: int) -> Request:
-    """Withdraw an open proposal that the signer submitted."""
+    """Build the request that withdraws an open proposal. The member who submitted the proposal must sign it."""
     path = _path(f"/members/proposals/{proposal_id}:withdraw")
     return Request(path, MessageType.WITHDRAWAL, b"", created_at, proposal_id)
 
 
 def state_digest_update(member: str, created_at: int) -> Request:
-    """Request the digest of the current state. `acknowledgement` signs the `stateDigest` in the reply."""
+    """Build the request for the digest of the service's state, which is the first step of activating a member.
+
+    Pass the `stateDigest` from CCF's reply to `acknowledgement`.
+    """
     return Request(_path(f"/members/state-digests/{member}:update"), MessageType.STATE_DIGEST, b"{}", created_at)
 
 
 def acknowledgement(member: str, state_digest: str, created_at: int) -> Request:
-    """Acknowledge the state, which makes an accepted member active."""
+    """Build the request that acknowledges the service's state digest, which makes an Accepted member Active."""
     payload = json.dumps({"stateDigest": state_digest}).encode()
     return Request(_path(f"/members/state-digests/{member}:ack"), MessageType.ACK, payload, created_at)
 
 
 def recovery_share(member: str, share: bytes, created_at: int) -> Request:
-    """Submit the member's decrypted recovery share."""
+    """Build the request that submits the member's decrypted recovery share."""
     payload = json.dumps({"share": base64.b64encode(share).decode()}).encode()
     return Request(_path(f"/recovery/members/{member}:recover"), MessageType.RECOVERY_SHARE, payload, created_at)
 

@@ -118,7 +118,10 @@ async def _read_incrementally(records: Records) -> AsyncIterator[GovernanceState
 
 @dataclass
 class _Node:
-    """Reads one endpoint at a time, so a failure belongs to the last request."""
+    """Implements `Records` with requests to one node.
+
+    It sends one request at a time and remembers the last one, so that `failure` can name the request that failed.
+    """
 
     connection: NodeConnection
     _endpoint: str = ""

@@ -71,4 +71,4 @@ class GovernanceState:
     problem: str = ""
     service_status: str | None = None
     unusable: tuple[UnusableAnswer, ...] = ()
-    """The answer that ended the reading, and any unknown enum values."""
+    """The failed request that stopped the poll, if any, and each enum value that this operator does not know."""

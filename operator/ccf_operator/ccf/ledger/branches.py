@@ -18,7 +18,11 @@ from ccf_operator.ccf.ledger.files import LedgerFile
 
 
 class Joined(NamedTuple):
-    """The files of one ledger. `doubt` is a sentence that explains why it is unknown whether other files belong."""
+    """The result of `join_generations`: the files that belong to the ledger.
+
+    `doubt` is set if damage prevented the comparison of the two generations. It is a sentence that names a file that
+    was left out, and describes the damage.
+    """
 
     files: list[LedgerFile]
     doubt: str | None = None
@@ -63,7 +67,10 @@ def _last_run(files: Iterable[LedgerFile]) -> int:
 
 
 class _Entries:
-    """The entries in the files of one generation. Raises Damaged, OSError, and TornTail for a committed file."""
+    """Looks up the entries in the ledger files of one generation. `end` is the last seqno that the files hold.
+
+    Reading can raise Damaged or OSError. It raises TornTail if a committed file ends in the middle of an entry.
+    """
 
     def __init__(self, files: Sequence[LedgerFile]) -> None:
         self._files = [(file, file.last if file.last is not None else _end(file)) for file in files]

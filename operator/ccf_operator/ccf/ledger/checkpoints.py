@@ -1,8 +1,11 @@
-"""Checkpoints let a survey skip committed files that were already verified, because they never change.
+"""Checkpoints let a survey skip committed files that were already verified, because such files never change.
 
-A checkpoint is the state of a survey after a number of committed files (CCF facts §4.1). A file is recognized by its
-name, size, modification time and a digest of samples. Where every flipped bit must be detected, an XXH3 digest of all
-bytes is used. XXH3 detects only disk corruption, which is enough because an attacker could also rewrite the checkpoint.
+A survey reads a ledger and verifies its signatures (see `survey`). A checkpoint is the state of a survey after a number
+of committed files (CCF facts §4.1).
+
+A file counts as unchanged if its name, size, modification time and a digest of a few samples of its bytes are the same.
+Callers that must detect every flipped bit compare an XXH3 digest of all bytes. XXH3 detects disk corruption but not
+tampering. A cryptographic hash would not help, because an attacker could also rewrite the checkpoint.
 
 A checkpoint is not signed, so the file after it is always read again. That file's signatures cover the root of the
 whole Merkle tree, and verify only if the checkpoint belongs to this ledger.
@@ -98,9 +101,11 @@ class VerifiedLedger:
         return PublicState(last.nodes, last.configurations, last.service, snapshots, last.endorser, last.certificates)
 
     def part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
-        """Keep only the checkpoints that are valid for `ledger`, a list of committed files in order.
+        """Return a copy with only the checkpoints that are valid for `ledger`, a list of committed files in order.
 
-        At least one file of the ledger must follow a checkpoint. Raises OSError.
+        A checkpoint is valid if every file before it has the same name, size, modification time and samples as when it
+        was verified. At least one file must also follow it, because that file's signatures confirm the checkpoint.
+        Raises OSError.
         """
         alike = self.matching_metadata(ledger)
         for number, known in enumerate(self.files[: alike.skipped]):
@@ -109,7 +114,10 @@ class VerifiedLedger:
         return alike
 
     def matching_metadata(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
-        """Like `part_of`, but compare only names, sizes and times. The caller compares the bytes. Raises OSError."""
+        """Return a copy with only the checkpoints whose files in `ledger` have unchanged names, sizes and times.
+
+        Unlike `part_of`, this method reads no file contents, so the caller must compare them. Raises OSError.
+        """
         same = 0
         for known, file in zip(self.files, ledger[:-1], strict=False):
             if known[:3] != _file_metadata(file):
@@ -133,7 +141,10 @@ def verified_file(file: LedgerFile) -> VerifiedFile:
 
 
 def digest_samples(path: Path, size: int) -> str:
-    """Return the hex SHA-256 of a file's samples, or of all of it if it is no larger than them. Raises OSError."""
+    """Return the hex SHA-256 of `SAMPLES` evenly spaced pieces of a file of `size` bytes.
+
+    A file that is no larger than the samples together is hashed completely. Raises OSError.
+    """
     digest = hashlib.sha256()
     with path.open("rb", buffering=0) as file:
         if size <= SAMPLES * SAMPLE:
@@ -181,7 +192,10 @@ def _file_metadata(file: LedgerFile) -> tuple[str, int, int]:
 
 
 def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:
-    """Keep the newest checkpoints and exponentially fewer older ones, so that a shorter ledger can also use one."""
+    """Thin out checkpoints, so that the gaps between them grow with their age. Return the rest, oldest first.
+
+    Some old checkpoints are kept because a survey of a shorter ledger cannot use the newest ones.
+    """
     kept: list[Checkpoint] = []
     for one in sorted(checkpoints, key=lambda one: one.files, reverse=True):
         if not kept or kept[0].files - one.files >= 2 * (kept[0].files - kept[-1].files):

@@ -128,9 +128,12 @@ class _Walk:
                 yield self._entry()
 
     def _plain_entries(self) -> list[bytes]:
-        """Hash the next entries while they are valid, in the same view, inside the block, and touch no built-in table.
+        """Return the Merkle leaf digests of the next entries that need no parsing, and advance past those entries.
 
-        This loop takes most of the time of a survey, so even a single arithmetic operation is measurable.
+        The loop stops at an entry that is invalid, starts a new view, extends beyond the current block, or may write to
+        one of CCF's built-in tables.
+
+        This loop takes most of the time of reading a ledger, so even a single arithmetic operation is measurable.
         """
         block, offset, seqno, view = self._block, self._offset, self._seqno, self._view
         # Copying an initialized hash object is cheaper than creating one (see `merkle`).
@@ -170,7 +173,7 @@ class _Walk:
         return leaves
 
     def _is_in_block(self) -> bool:
-        """Return whether the block holds all bytes of the next entry that the file has."""
+        """Return whether the next entry is completely in the current block, or the block already reaches `end`."""
         size = ENTRY_HEADER + int.from_bytes(self._block[self._offset + 2 : self._offset + ENTRY_HEADER], "little")
         return len(self._block) - self._offset >= min(size, self._end - self._at)
 
@@ -317,9 +320,12 @@ class _Reader:
         return b""
 
     def keep(self) -> bytes:
-        """Return the next key or value, which counts towards LEDGER_METADATA."""
+        """Read and return the next key or value.
+
+        The caller holds it in memory, so the total for one entry must stay within the `LEDGER_METADATA` limit.
+        """
         size = self.number(_U64)
-        if size <= self.left:  # otherwise `take` reports the wrong size
+        if size <= self.left:  # a larger size is damage, which `take` reports
             self._kept += size + _ROW_OVERHEAD
             LEDGER_METADATA.check(self._kept, "it")
         return self.take(size)

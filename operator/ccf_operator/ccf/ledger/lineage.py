@@ -19,8 +19,11 @@ class Lineage:
     """The files, from one or more generations, that hold one ledger.
 
     `committed` holds every committed file. `tail` holds the uncommitted files of the newest generation in ledger order,
-    which a recovery must copy (CCF facts §4.4). `set_aside` has a sentence for each file of the newest generation that
-    is ignored. `undecided` has a sentence for each older generation whose files may or may not belong to the ledger.
+    which a recovery must copy (CCF facts §4.4).
+
+    The other two fields hold messages for users. `set_aside` explains why each ignored file of the newest generation is
+    ignored. `undecided` has one message for each older generation that could not be compared with the newer ones, so
+    that it is unknown whether all its files belong to the ledger.
     """
 
     committed: tuple[LedgerFile, ...]

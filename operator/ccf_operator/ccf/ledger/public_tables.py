@@ -91,7 +91,7 @@ class PublicState:
 
     @property
     def configurations(self) -> tuple[Configuration, ...]:
-        """The last configurations, oldest first."""
+        """The most recent sets of Trusted nodes, oldest first. At most `_KEPT_CONFIGURATIONS` are kept."""
         return tuple(self._configurations)
 
     def knows(self, node_id: str) -> bool:

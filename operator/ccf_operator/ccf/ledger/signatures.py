@@ -63,10 +63,10 @@ def signing_key(certificate: str) -> tuple[str, CertificatePublicKeyTypes]:
 
 
 def signer_key(signature: Signature, recorded: str | None = None) -> ec.EllipticCurvePublicKey:
-    """Return the key of the node that a signature names. Raises BadSignature.
+    """Return the public key of the node that a signature names as its signer.
 
-    `recorded` is the certificate (PEM) that the ledger records for that node. At least one of the two certificates must
-    exist, and each that exists must be for the node's key.
+    The key comes from the certificate in the signature or from `recorded`, the certificate (PEM) that the ledger
+    records for that node. Raises BadSignature if both are missing, or if either is invalid or belongs to another node.
     """
     node, key = signature.signer[:8], None
     for certificate in (recorded, signature.certificate):

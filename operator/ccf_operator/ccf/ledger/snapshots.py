@@ -47,10 +47,11 @@ def complete_snapshots(directories: Iterable[Path]) -> list[SnapshotFile]:
 
 
 def unfinished_snapshots(directories: Iterable[Path], before: int) -> list[Path]:
-    """Return the incomplete snapshots whose evidence has a seqno below `before`. Raises OSError.
+    """Return the incomplete snapshot files whose evidence has a seqno below `before`. Raises OSError.
 
-    A node completes a snapshot when its evidence is committed, but only if it is still the primary. A process that is
-    killed during a download also leaves an incomplete snapshot, with the suffix `.part`.
+    A snapshot's evidence is the ledger entry that records its digest. A node completes a snapshot when that entry is
+    committed, but only if the node is still the primary. A process that is killed during a download also leaves an
+    incomplete snapshot, with the suffix `.part`.
     """
     found = ((path, _UNFINISHED.fullmatch(path.name)) for path in _files(directories))
     return [path for path, name in found if name is not None and int(name["evidence"]) < before]
@@ -73,7 +74,8 @@ def is_proven(snapshot: SnapshotFile, survey: Survey) -> bool:
     digest, receipt = _read(snapshot.path)
     if digest.hex() != expected:
         return False
-    # The service that created the snapshot signed it. The survey has only the key of the current service.
+    # The service that created the snapshot signed its receipt. The survey has only the certificate of the current
+    # service, so the signer is not checked for an older snapshot.
     signed_by_present = survey.opened_at is not None and snapshot.seqno >= survey.opened_at
     return _is_valid_receipt(receipt, digest, survey.service_certificate if signed_by_present else None)
 
@@ -112,9 +114,10 @@ def _read(path: Path) -> tuple[bytes, bytes]:
 
 
 def chunks_up_to(files: Iterable[LedgerFile], seqno: int) -> list[LedgerFile] | None:
-    """Return the committed files that hold exactly the entries from 1 to `seqno`, or None if there are none.
+    """Return the committed files that hold exactly the entries from 1 to `seqno`, in order.
 
-    Every node closes a chunk at a snapshot, so these files exist for a snapshot's seqno unless some are missing.
+    Return None if there is a gap, or if no file ends at `seqno`. Every node closes its ledger file (a chunk) at a
+    snapshot, so None for a snapshot's seqno means that files are missing.
     """
     found = chain(file for file in files if file.last is not None and file.last <= seqno)
     return found if (found[-1].last if found else 0) == seqno else None

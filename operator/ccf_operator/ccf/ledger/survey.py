@@ -97,9 +97,11 @@ def survey(ledgers: Sequence[Path], progress: Progress = lambda _file, _offset: 
 def survey_lineage(
     lineage: Lineage, progress: Progress = lambda _file, _offset: None, verified: VerifiedLedger = NOTHING
 ) -> Survey:
-    """Survey a lineage, starting at the last checkpoint of `verified`, which must belong to this lineage.
+    """Read and verify the ledger of a lineage, and return the result.
 
-    A sound result is reliable. An unsound result can also mean that the checkpoint is wrong.
+    The survey skips the files before the last checkpoint of `verified`, which must belong to this lineage. If the
+    result is not `sound`, either the ledger is damaged or the checkpoint is wrong. To find out which, survey again
+    without `verified`. A `sound` result needs no such confirmation.
     """
     walk = _Walk(lineage, verified, _Verify.LAST_OF_FILE)
     ended = walk.run(progress)
@@ -152,8 +154,12 @@ class _Signed(NamedTuple):
 class _Walk:
     """The state of one read through a ledger.
 
-    `has_unverified_signatures` means that the last signatures were skipped and are in an uncommitted file or are
-    service signatures only. In a committed file, it is enough to compare the root that a node signature contains.
+    To save time, `_Verify.LAST_OF_FILE` skips the cryptographic check of a signature if a later signature in the same
+    file is expected to cover it. `has_unverified_signatures` is true while the latest signature still depends on such a
+    later one. If it is still true at the end, the caller must read again with `_Verify.ALL`.
+
+    A skipped node signature in a committed file does not set the flag. It contains the Merkle root, and comparing that
+    root is enough.
     """
 
     def __init__(self, lineage: Lineage, verified: VerifiedLedger, verify: _Verify) -> None:
@@ -186,7 +192,11 @@ class _Walk:
         )
 
     def run(self, progress: Progress) -> TornTail | Damaged | OSError | None:
-        """Read the remaining files in order and return the error that stopped it. Only the last file can be torn."""
+        """Read the remaining files in order. Return the error that stopped the reading, or None if there was none.
+
+        The result is TornTail only if the last file is uncommitted and ends in the middle of an entry. Any other
+        truncated file counts as Damaged.
+        """
         try:
             self._read_files_in_order(progress)
         except (TornTail, Damaged, OSError) as end:

@@ -12,9 +12,11 @@ from ccf_operator.model.txid import TxID
 def updated_versions(
     known: LedgerVersions | None, trusted: Set[CCFVersion], commit: TxID | None
 ) -> LedgerVersions | None:
-    """Update the recorded ledger versions with the versions of the currently trusted nodes.
+    """Return the record `known`, updated with `trusted`, the CCF versions of the currently trusted nodes.
 
-    `commit` is the last TxID that is known to be committed.
+    The record holds the oldest and the newest version that ever wrote the ledger, and the oldest version that is
+    running now. When the oldest running version changes, `running_since` becomes the seqno of `commit`, the last TxID
+    that is known to be committed.
     """
     if not trusted:
         return known

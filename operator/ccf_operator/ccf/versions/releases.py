@@ -91,7 +91,10 @@ class Releases:
 
 
 def since(*first: str, until: str | None = None) -> Releases:
-    """Return the releases from `first`, one for each line, up to but excluding `until`."""
+    """Return the set of releases that starts at the versions in `first`, at most one for each major version.
+
+    `until` is the first release that is no longer in the set. It affects only its own major version.
+    """
     ended = (CCFVersion.parse(until),) if until is not None else ()
     return Releases(tuple(CCFVersion.parse(name) for name in first), ended)
 

@@ -109,9 +109,12 @@ def refused_joiner(
 def refused_downgrade(image: CCFVersion, newest: CCFVersion, running: CCFVersion) -> Refused | None:
     """Return a refusal if an image is a downgrade that needs explicit permission, or None otherwise.
 
-    An older release lacks later fixes, including fixes for recovery (CCF facts §12). `newest` is the newest version
-    that wrote the ledger. `running` is the oldest version that is running, or that ran last. The image is not a
-    downgrade while `running` is at least as old.
+    Permission is needed because an older release lacks later fixes, including fixes for recovery (CCF facts §12).
+    `newest` is the newest version that wrote the ledger. `running` is the oldest version that is running, or that ran
+    last.
+
+    An image that is older than `newest` is a downgrade, with one exception: `running` has the image's major version and
+    is not newer than the image. An unfinished upgrade can therefore be rolled back without permission.
     """
     if image >= newest or (running.major == image.major and running <= image):
         return None
@@ -119,10 +122,14 @@ def refused_downgrade(image: CCFVersion, newest: CCFVersion, running: CCFVersion
 
 
 def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, running_since: int) -> int:
-    """Return the minimum snapshot seqno for joiners of an image, or 0 if they can copy the whole ledger.
+    """Return the minimum seqno of the snapshot that joiners of an image must start from, or 0 if they need none.
 
     `oldest` is the oldest version that wrote the ledger. `running` has been the oldest running version since the seqno
-    `running_since`. If it has the same major version as the image, the primary decides which joiners to accept.
+    `running_since`.
+
+    If `running` has the image's major version, the result is 0, and the primary decides which joiners to accept.
+    Otherwise, this is a major upgrade, which needs a snapshot. Any snapshot is usable if `oldest` can upgrade directly
+    to the image. If it cannot, the snapshot must be newer than `running_since`.
     """
     if running.major == image.major:
         return 0

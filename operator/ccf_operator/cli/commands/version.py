@@ -80,5 +80,5 @@ def _warnings(lookup: Lookup, pods: list[OperatorPod]) -> list[str]:
 
 
 def _release(text: str) -> tuple[int, ...]:
-    """Return the major and the minor version. Patch releases do not add features."""
+    """Return the major and minor numbers of a version. The patch number is ignored, as patches add no features."""
     return tuple(int(part) for part in text.split(".")[:2])

@@ -81,7 +81,11 @@ def parameters(source: str, found: Environment) -> dict[Function, int | None]:
 
 
 def untried(reason: str) -> str | None:
-    """Return the name of the CCF function that the sample service lacks, if calling it caused this error."""
+    """Return the name of the unsupported CCF function that caused the error message `reason`, or None for other errors.
+
+    The plugin simulates only some of the functions that CCF offers to a constitution. The others throw an error that
+    contains their name.
+    """
     _, found, name = reason.partition(_UNTRIED)
     return name.split()[0] if found else None
 

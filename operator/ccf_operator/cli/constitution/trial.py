@@ -34,7 +34,10 @@ _OPTIONAL = (
     ActionName.SET_CONSTITUTION,
     ActionName.ADD_SNP_HOST_DATA,
 )
-"""A consortium that never changes its members, its rules or its code does not need these actions."""
+"""The actions whose absence from a constitution is a warning instead of a failure.
+
+A consortium that never changes its members, its rules or its code does not need them.
+"""
 _UNKNOWN = "no_such_action"
 _SINCE = actions.certificate_time(1767225600)
 
@@ -138,7 +141,11 @@ class _Trial:
             yield self._try(adding, Proposer.MEMBERS, Situation.COSE_ONLY)
 
     def code_upgrade_actions(self) -> Iterator[Finding]:
-        """Test the actions that allow nodes with new code to join. Only those for one platform are required."""
+        """Test the actions that allow nodes with new code to join.
+
+        A constitution needs only the actions for its own platform (SEV-SNP or virtual), so only those that it defines
+        are tested. If it defines none, `add_snp_host_data` is reported as missing.
+        """
         digest = "ab" * 32
         of_snp = actions.add_snp_host_data(digest)
         of_uvm = actions.add_snp_uvm_endorsement(f"did:x509:0:sha256:{'A' * 43}::subject:CN:sample", "sample", "100")
@@ -221,7 +228,11 @@ class _Trial:
             return False
 
     def _is_missing(self, action: Action, situation: Situation) -> bool:
-        """Return whether the action is undefined, which is the case if it gets the same error as an invented name."""
+        """Return whether the constitution does not define this action.
+
+        Constitutions word that error differently. The method therefore also validates an action with an invented name,
+        and checks whether the two error messages differ only in the name.
+        """
         errors = []
         for name in (action["name"], _UNKNOWN):
             try:

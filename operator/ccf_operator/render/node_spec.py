@@ -136,7 +136,7 @@ def order(
         raise NotRenderable(f"Node {node} cannot start a service. {problems}")
     planned = spec_of_node(spec, inputs, record, status.current_revision)
     if planned is None:
-        raise NotRenderable(f"The spec of node {node} was corrected after the node was planned.")
+        raise NotRenderable(f"Node {node} cannot be created, because the spec changed after the node was planned.")
     if record.image is not None and record.stage_image is not None:
         platform = replace(platform, stage_image=record.stage_image)
     version = version_or_none(record.image_version or planned.ccf_version)

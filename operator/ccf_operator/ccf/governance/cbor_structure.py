@@ -52,7 +52,7 @@ def check_structure(encoded: bytes) -> None:
         CBOR_DEPTH.check(len(missing) - 1, "the message")
         CBOR_VALUES.check(values, "the message")
     if at != len(encoded):
-        raise ValueError("something follows it" if at < len(encoded) else "unexpected data follows the CBOR value")
+        raise ValueError("unexpected data follows the CBOR value" if at < len(encoded) else "the CBOR value is incomplete")
 
 
 def _head(encoded: bytes, at: int) -> tuple[int, int | None, int]:

@@ -104,5 +104,5 @@ def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Mess
     previous = f"image {rollout.previous.image}"
     if rollout.from_storage_class and rollout.previous.is_same(rollout.to):
         previous = f"storage class {rollout.from_storage_class}"
-    roll_back = Step(f"Correct the spec, or roll back to {previous}:", abort)
+    roll_back = Step(f"Correct the spec, or abort the rollout to roll back to {previous}:", abort)
     return for_person(ActionKind.END_ROLLOUT, roll_back, retry, command=abort)

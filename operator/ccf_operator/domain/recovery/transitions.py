@@ -41,8 +41,8 @@ _NOT_VOTED = (
     "the old service (after they vote), or the status is outdated"
 )
 _NEVER_OPENED = (
-    "an earlier attempt's service was never opened, so the last open service is recovered instead, or it was opened "
-    "unobserved, so it is recovered instead"
+    "the ledgers show whether the members opened an earlier attempt's service, so the next attempt recovers the last "
+    "service that was open"
 )
 _FENCED_LATE = "a skipped volume is fenced late, and its VolumeSnapshot is pending"
 _LOST_AGAIN = "the recovered service has provably lost its quorum, or CCF can no longer open it"

@@ -317,7 +317,7 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.CHECK_QUORUM_EVERYWHERE: Row(
         since("6.0.17", "7.0.0-dev5"),
         "A primary steps down if it cannot reach a majority in any one of the active configurations. Earlier "
-        "releases check only some configurations.",
+        "releases require a majority in only one of them.",
         "#7375",
     ),
     Capability.PRE_VOTE: Row(

@@ -52,7 +52,9 @@ def check_structure(encoded: bytes) -> None:
         CBOR_DEPTH.check(len(missing) - 1, "the message")
         CBOR_VALUES.check(values, "the message")
     if at != len(encoded):
-        raise ValueError("unexpected data follows the CBOR value" if at < len(encoded) else "the CBOR value is incomplete")
+        raise ValueError(
+            "unexpected data follows the CBOR value" if at < len(encoded) else "the CBOR value is incomplete"
+        )
 
 
 def _head(encoded: bytes, at: int) -> tuple[int, int | None, int]:

@@ -189,9 +189,9 @@ def _describe_exit(record: NodeRecord) -> str:
     if ended is None:
         return ""
     if ended.exit_code is not None:
-        cause = f"The node stopped with exit code {ended.exit_code}"
+        cause = f"Its container stopped with exit code {ended.exit_code}"
     elif ended.reason:
-        cause = f"The node stopped ({ended.reason})"
+        cause = f"The reason is {ended.reason}"
     else:
         return f"The node's last message was: {ended.message}" if ended.message else ""
     return f"{cause}: {ended.message}" if ended.message else f"{cause}."

@@ -1583,7 +1583,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   securityContext:
                     description: Additional security settings for all pods of the network, such as profiles that a policy
-                      or a confidential runtime requires.
+                      requires.
                     type: object
                     properties:
                       seccompProfile:

@@ -193,8 +193,8 @@ class Pods(ApiModel):
     )
     security_context: SecurityContext | None = Field(
         default=None,
-        description="Additional security settings for all pods of the network, such as profiles that a policy or a "
-        "confidential runtime requires.",
+        description="Additional security settings for all pods of the network, such as profiles that a policy "
+        "requires.",
     )
     topology_spread_constraints: list[TopologySpread] = Field(
         default_factory=list,

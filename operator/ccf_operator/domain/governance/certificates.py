@@ -92,7 +92,7 @@ def describe_expiry(context: ReadOnlyContext, found: tuple[Expiring, ...]) -> st
 def _subject(expiring: Expiring) -> str:
     if expiring.action is ActionName.SET_SERVICE_CERTIFICATE_VALIDITY:
         return "The service certificate"
-    return f"The earliest node certificate ({expiring.of})"
+    return f"The earliest certificate of these nodes ({expiring.of})"
 
 
 def operator_renews(status: NetworkStatus) -> bool:

@@ -70,7 +70,7 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
     attempt = context.attempt
     two_services = attempt.base_attempt is not None and committed_beside(context.status)
     parts = [
-        f"The operator is ready to recover transaction {best.tx_id} from volume {best.volume}.",
+        f"The operator is ready to recover the ledger up to {best.tx_id} from volume {best.volume}.",
         *attempt.possible_loss,
         *_newer_volumes(context),
     ]

@@ -199,11 +199,11 @@ def judge_recovered_since(
     """
     if ended is not None:
         found = _judge_termination(ended)
-        then = _retryable(f"The node recovered transaction {candidate.tx_id} and then terminated. {found.detail}")
+        then = _retryable(f"The node recovered up to {candidate.tx_id} and then terminated. {found.detail}")
         return replace(then, out_of_memory=found.out_of_memory)
     if candidate.silent_since is not None and now - candidate.silent_since > deadlines.progress:
         return Judgement(
-            CandidateResult.TIMED_OUT, f"The node recovered transaction {candidate.tx_id} and then stopped responding."
+            CandidateResult.TIMED_OUT, f"The node recovered up to {candidate.tx_id} and then stopped responding."
         )
     return None
 
@@ -288,12 +288,12 @@ def describe_shortfall(found: TxID, survey: SurveyReport) -> str | None:
     """Return why the recovered TxID does not match an intact ledger, or None if it does."""
     if not survey.sound:
         problems = join_sentences(*_shorten(survey.problems)) or "Verification failed."
-        return f"The node recovered transaction {found} from a damaged ledger: {problems}"
+        return f"The node recovered up to {found} from a damaged ledger: {problems}"
     if survey.last_signed is None:
-        return f"The node reports that it recovered transaction {found}, but the ledger has no signature."
+        return f"The node reports that it recovered up to {found}, but the ledger has no signature."
     if found != survey.last_signed:
         return (
-            f"The node reports that it recovered transaction {found}, but the last signature in the ledger is at "
+            f"The node reports that it recovered up to {found}, but the last signature in the ledger is at "
             f"{survey.last_signed}."
         )
     if found.seqno < survey.committed_end:

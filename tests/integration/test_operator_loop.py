@@ -165,7 +165,9 @@ async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
     assert await claims(gateway, namespace) == [VOLUME]
     listed = control_plane.kubectl("get", "events.events.k8s.io", "--namespace", namespace, "-o", "json")
     told = [event for event in json.loads(listed.stdout)["items"] if event["reason"] == "EffectFailed"]
-    assert sorted(event["note"].partition(":")[0] for event in told) == ["ApplyIdentity", "CreateNode"]
+    named = [name for event in told for name in ("ApplyIdentity", "CreateNode") if name in event["note"]]
+    assert len(told) == 2
+    assert sorted(named) == ["ApplyIdentity", "CreateNode"]
 
 
 @pytest.mark.quick

@@ -8,6 +8,8 @@ import pytest
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.controller.observe.node_poller import SILENT_SECONDS, NodePoller, Target
 
+pytestmark = pytest.mark.component
+
 HERE, THERE = Target("10.0.0.1", "aa"), Target("10.0.0.2", "bb")
 
 

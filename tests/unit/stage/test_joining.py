@@ -39,6 +39,8 @@ from unit.stage.volumes import (
     with_snapshots,
 )
 
+pytestmark = pytest.mark.component
+
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 OWN = {"lineage": [0], "service": SERVICE, "joins": SERVICE}
 EMPTY = {"joins": SERVICE}

@@ -40,7 +40,7 @@ class Followed(Protocol):
 class Follower:
     """Polls one network every `every` seconds and prints the changes.
 
-    It gives up if the network is blocked for more than `blocked_for` seconds.
+    It fails if the network is blocked for more than `blocked_for` seconds.
     """
 
     def __init__(

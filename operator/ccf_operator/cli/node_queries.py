@@ -34,7 +34,7 @@ async def _query(pod_routes: Routes, pod: Pod, expected_node_id: str | None) -> 
 async def query_nodes(pod_routes: Routes, network: Network) -> Mapping[str, NodeAnswers]:
     """Query all running pods with the network's label concurrently, and return the results by pod name.
 
-    This includes foreign pods, which the operator did not create. No node ID is on record for them, so any is accepted.
+    This includes foreign pods, which the operator did not create. The status has no ID for them, so any is accepted.
     """
     known = {record.name: record.node_id for record in network.status.nodes}
     running = [pod for pod in network.pods.values() if pod.running]

@@ -61,7 +61,7 @@ async def test_it_is_asked_once_and_forgets_names_that_nobody_asks_for(monkeypat
     await said(resolving, heard, "a.svc")
     resolving.latest(["a.svc"])
     assert resolver.asked == ["a.svc"]
-    assert resolving.latest([]) == NamesView(), "and nobody is asked where there is nothing to ask"
+    assert resolving.latest([]) == NamesView(), "no query is sent without a name to resolve"
     resolving.latest(["a.svc"])
     await asyncio.sleep(0)
     assert resolver.asked == ["a.svc", "a.svc"]

@@ -11,7 +11,7 @@ ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf
 
 
 class Reconciles:
-    """Of networks with these names; none ends by itself."""
+    """Reconciles of the named networks. Each runs until the test finishes it."""
 
     def __init__(self, late_seconds: float, *names: str, is_api_busy: Callable[[], bool] = lambda: False) -> None:
         self.urgency = dict.fromkeys(names, Urgency.ROUTINE)

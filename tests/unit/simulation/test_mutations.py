@@ -671,7 +671,7 @@ MUTATIONS = (
     ),
     Mutation(
         3,
-        "nobody is fenced",
+        "no node is fenced",
         "api.status.NetworkStatus.nodes_on_volume",
         _no_record,
         scenarios.a_majority_is_killed,

@@ -35,7 +35,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Message:
-    """A problem and the advice for it. Either may be absent. If `required` is None, nobody has to follow the steps."""
+    """A problem and the advice for it. Either may be absent. If `required` is None, the steps are optional."""
 
     problem: str = ""
     steps: tuple[Step, ...] = ()

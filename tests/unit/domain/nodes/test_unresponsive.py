@@ -52,7 +52,7 @@ def test_one_that_was_heard_before_is_told_of_half_a_minute_after_its_first_sile
     heard = after_pass(later.status, answers("a"), 101 + AGE)
     assert (one(heard).silence, one(heard).note) == (None, None)
     again = after_pass(heard.status, TIMED_OUT, 102 + AGE)
-    assert not is_unresponsive(one(again), again.now), "each silence counts by itself"
+    assert not is_unresponsive(one(again), again.now), "each unresponsive period is timed separately"
 
 
 def test_of_one_that_was_never_heard_nothing_is_written_while_it_starts() -> None:

@@ -86,7 +86,7 @@ spec:
                 minLength: 1
                 maxLength: 40
               destination:
-                description: Where to store the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot.
+                description: Where to store the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot.
                 type: object
                 properties:
                   s3:
@@ -189,6 +189,13 @@ spec:
                             required:
                             - key
                             - name
+                      addressingStyle:
+                        description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before the
+                          endpoint''s host name, which some providers require. Defaults to Path.'
+                        type: string
+                        enum:
+                        - Path
+                        - VirtualHosted
                       serverSideEncryption:
                         description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
                         type: string
@@ -224,6 +231,211 @@ spec:
                         - mode
                     required:
                     - bucket
+                  azure:
+                    description: Azure Blob Storage container that stores the backups.
+                    type: object
+                    properties:
+                      container:
+                        description: Name of the container. The container must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 63
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9](-?[a-z0-9])+$')
+                          message: Use a container name that consists of lower-case letters, digits and single '-' characters.
+                      storageAccount:
+                        description: Name of the storage account. Defaults to the account in the credentials Secret. Required
+                          with serviceAccountName.
+                        type: string
+                        minLength: 3
+                        maxLength: 24
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]+$')
+                          message: Use only the account's name, which consists of lower-case letters and digits.
+                      endpoint:
+                        description: URL of the account's Blob service, without the container. Defaults to the endpoint in
+                          the connection string, or else to https://<storageAccount>.blob.core.windows.net.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[^\s/@?#]+(/[a-z0-9]+)?/?$')
+                          message: Use a URL without a container or a SAS token, such as https://myaccount.blob.core.windows.net.
+                      credentialsSecretRef:
+                        description: Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and AZURE_STORAGE_CONNECTION_STRING
+                          and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, and the operator never
+                          reads it. Set exactly one of credentialsSecretRef and serviceAccountName.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      serviceAccountName:
+                        description: ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload ID.
+                          The operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      certificateAuthority:
+                        description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
+                          one of configMapKeyRef and secretKeyRef.
+                        type: object
+                        properties:
+                          configMapKeyRef:
+                            description: ConfigMap key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                          secretKeyRef:
+                            description: Secret key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                    required:
+                    - container
+                  gcs:
+                    description: Google Cloud Storage bucket that stores the backups.
+                    type: object
+                    properties:
+                      bucket:
+                        description: Name of the bucket. The bucket must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 222
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9][a-z0-9._-]*[a-z0-9]$')
+                          message: Use a bucket name that consists of lower-case letters, digits, '-', '_' and '.', without
+                            gs://.
+                      endpoint:
+                        description: URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[^\s/@?#]+/?$')
+                          message: Use a URL without a path, such as https://storage.googleapis.com.
+                      credentialsSecretRef:
+                        description: Secret with the JSON key file of a Google service account, as its only key or as credentials.json.
+                          It is mounted into the backup pod, and the operator never reads it. Set exactly one of credentialsSecretRef
+                          and serviceAccountName.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      serviceAccountName:
+                        description: ServiceAccount of the backup pod, which signs in through Workload Identity Federation
+                          for GKE. Use it instead of credentialsSecretRef.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      certificateAuthority:
+                        description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
+                          one of configMapKeyRef and secretKeyRef.
+                        type: object
+                        properties:
+                          configMapKeyRef:
+                            description: ConfigMap key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                          secretKeyRef:
+                            description: Secret key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                    required:
+                    - bucket
                   persistentVolumeClaim:
                     description: PVC that stores the backups.
                     type: object
@@ -239,13 +451,46 @@ spec:
                     required:
                     - claimName
                   prefix:
-                    description: Path in the bucket or the PVC under which the backups are stored. Defaults to <namespace>/<network>.
+                    description: Path in the bucket, container or PVC under which the backups are stored. Defaults to <namespace>/<network>.
                       Two networks must not share a prefix.
                     type: string
                     maxLength: 200
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-zA-Z0-9_-][a-zA-Z0-9._-]*(/[a-zA-Z0-9_-][a-zA-Z0-9._-]*)*$')
                       message: Use a path with no leading or trailing slash, such as prod/bank.
+                  proxy:
+                    description: HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY,
+                      if your cluster injects them into pods.
+                    type: object
+                    properties:
+                      url:
+                        description: URL of the proxy, without a user name or password.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[A-Za-z0-9._:\[\]-]+/?$')
+                          message: Use a URL such as http://proxy.example:3128. Put a user name and password in proxy.credentialsSecretRef.
+                      credentialsSecretRef:
+                        description: Secret with the keys username and password, if the proxy requires them.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      noProxy:
+                        description: Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly,
+                          as in NO_PROXY. Cloud metadata services are always reached directly.
+                        type: string
+                        maxLength: 2048
+                    required:
+                    - url
                   volumeSnapshot:
                     description: Stores the backup as a VolumeSnapshot of one node's volume, named after the backup.
                     type: object
@@ -269,9 +514,10 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
                 x-kubernetes-validations:
-                - rule: '[has(self.s3), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given, given)'
-                  message: 'Set exactly one of s3: {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and
-                    volumeSnapshot: {...}.'
+                - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
+                    given)'
+                  message: 'Set exactly one of s3: {bucket: <bucket>, ...}, azure: {container: <container>, ...}, gcs: {bucket:
+                    <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and volumeSnapshot: {...}.'
                 - rule: '!has(self.volumeSnapshot) || !has(self.prefix)'
                   message: prefix cannot be used with volumeSnapshot. Remove prefix.
                 - rule: '!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)'
@@ -281,6 +527,24 @@ spec:
                     != has(self.s3.certificateAuthority.secretKeyRef)'
                   message: 'In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
                     and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.azure) || has(self.azure.credentialsSecretRef) != has(self.azure.serviceAccountName)'
+                  message: 'Set exactly one of azure.credentialsSecretRef: {name: <Secret>} and, for workload identity, azure.serviceAccountName:
+                    <ServiceAccount>.'
+                - rule: '!has(self.azure) || !has(self.azure.certificateAuthority) || has(self.azure.certificateAuthority.configMapKeyRef)
+                    != has(self.azure.certificateAuthority.secretKeyRef)'
+                  message: 'In azure.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
+                    and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.gcs) || has(self.gcs.credentialsSecretRef) != has(self.gcs.serviceAccountName)'
+                  message: 'Set exactly one of gcs.credentialsSecretRef: {name: <Secret>} and, for workload identity, gcs.serviceAccountName:
+                    <ServiceAccount>.'
+                - rule: '!has(self.gcs) || !has(self.gcs.certificateAuthority) || has(self.gcs.certificateAuthority.configMapKeyRef)
+                    != has(self.gcs.certificateAuthority.secretKeyRef)'
+                  message: 'In gcs.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
+                    and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.azure) || !has(self.azure.serviceAccountName) || has(self.azure.storageAccount)'
+                  message: Workload identity requires the name of the storage account. Set azure.storageAccount.
+                - rule: '!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)'
+                  message: proxy can be used only with s3, azure or gcs. Remove proxy.
               verify:
                 description: 'How to verify the backup after it is copied. Full: read the entire backup and verify its signatures.
                   Incremental: verify only what is new since the last backup to this destination, and verify everything once
@@ -323,7 +587,7 @@ spec:
                 type: object
                 properties:
                   keepLast:
-                    description: Number of most recent backups to keep.
+                    description: Number of newest backups to keep, by their position in the ledger.
                     type: integer
                     minimum: 1
                     maximum: 10000
@@ -431,6 +695,9 @@ spec:
                 items:
                   type: string
                 x-kubernetes-list-type: atomic
+              retentionProblem:
+                description: Why the retention policy could not delete old backups after this backup.
+                type: string
               attempts:
                 description: Number of backup pods that the operator has requested.
                 type: integer
@@ -443,8 +710,21 @@ spec:
                 description: Time when a backup pod last failed.
                 type: string
                 format: date-time
+              lastFailure:
+                description: Why a backup pod last failed.
+                type: object
+                properties:
+                  reason:
+                    description: Cause as one CamelCase word, such as AccessDenied. Failed means any other cause.
+                    type: string
+                  message:
+                    description: Human-readable explanation of the cause.
+                    type: string
+                required:
+                - message
+                - reason
               completedAt:
-                description: Time when the backup was completed.
+                description: Time when the backup was completed. For an adopted backup, the time of the stored copy.
                 type: string
                 format: date-time
               verifiedAt:
@@ -477,6 +757,36 @@ spec:
                     description: Number of consecutive verifications that could not read the backup.
                     type: integer
                     format: int64
+              adoption:
+                description: State of the adoption of a stored copy that this object did not create.
+                type: object
+                properties:
+                  recreated:
+                    description: Whether this object was recreated without its status, for example by a cluster restore tool.
+                      Such a backup never takes a new copy.
+                    type: boolean
+                  adoptedAt:
+                    description: Time when the operator filled in the status from the stored copy.
+                    type: string
+                    format: date-time
+                  attempts:
+                    description: Number of searches that the operator has started.
+                    type: integer
+                    format: int64
+                  misses:
+                    description: Number of searches since the copy was first found to be missing.
+                    type: integer
+                    format: int64
+                  pod:
+                    description: Name of the pod that is currently searching.
+                    type: string
+                  request:
+                    description: Value of the annotation ccf.dev/verify-request when the last search began.
+                    type: string
+                  endedAt:
+                    description: Time when the last search finished.
+                    type: string
+                    format: date-time
               snapshotSource:
                 description: The volume from which the VolumeSnapshot is taken. Set only if the destination is a VolumeSnapshot.
                 type: object

@@ -28,7 +28,7 @@ spec:
     - name: Schedule
       type: string
       jsonPath: .spec.schedule
-      description: Schedule in cron format, in UTC.
+      description: Schedule in cron format.
       priority: 0
     - name: Scheduled
       type: string
@@ -50,6 +50,26 @@ spec:
       jsonPath: .status.verified.txID
       description: Last transaction in the most recent verified backup.
       priority: 0
+    - name: Failing
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Failing")].status
+      description: Whether the schedule is failing now.
+      priority: 0
+    - name: Last failure
+      type: string
+      jsonPath: .status.lastFailure.reason
+      description: Cause of the last failure.
+      priority: 0
+    - name: Failed backup
+      type: string
+      jsonPath: .status.lastFailure.backup
+      description: Name of the CCFBackup that the last failure concerns.
+      priority: 0
+    - name: Failed
+      type: date
+      jsonPath: .status.lastFailure.at
+      description: Time since the last failure.
+      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
@@ -59,6 +79,16 @@ spec:
       type: string
       jsonPath: .status.conditions[?(@.type=="Scheduled")].message
       description: Why the schedule is not creating backups.
+      priority: 1
+    - name: Overdue
+      type: string
+      jsonPath: .status.conditions[?(@.type=="Overdue")].status
+      description: Whether a backup is missing.
+      priority: 1
+    - name: Time zone
+      type: string
+      jsonPath: .spec.timeZone
+      description: Time zone of the schedule. The default is UTC.
       priority: 1
     schema:
       openAPIV3Schema:
@@ -88,7 +118,7 @@ spec:
                 - rule: self == oldSelf
                   message: The network of a schedule cannot be changed. Create a new CCFBackupSchedule instead.
               destination:
-                description: Where to store the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot.
+                description: Where to store the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot.
                 type: object
                 properties:
                   s3:
@@ -191,6 +221,13 @@ spec:
                             required:
                             - key
                             - name
+                      addressingStyle:
+                        description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before the
+                          endpoint''s host name, which some providers require. Defaults to Path.'
+                        type: string
+                        enum:
+                        - Path
+                        - VirtualHosted
                       serverSideEncryption:
                         description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
                         type: string
@@ -226,6 +263,211 @@ spec:
                         - mode
                     required:
                     - bucket
+                  azure:
+                    description: Azure Blob Storage container that stores the backups.
+                    type: object
+                    properties:
+                      container:
+                        description: Name of the container. The container must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 63
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9](-?[a-z0-9])+$')
+                          message: Use a container name that consists of lower-case letters, digits and single '-' characters.
+                      storageAccount:
+                        description: Name of the storage account. Defaults to the account in the credentials Secret. Required
+                          with serviceAccountName.
+                        type: string
+                        minLength: 3
+                        maxLength: 24
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]+$')
+                          message: Use only the account's name, which consists of lower-case letters and digits.
+                      endpoint:
+                        description: URL of the account's Blob service, without the container. Defaults to the endpoint in
+                          the connection string, or else to https://<storageAccount>.blob.core.windows.net.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[^\s/@?#]+(/[a-z0-9]+)?/?$')
+                          message: Use a URL without a container or a SAS token, such as https://myaccount.blob.core.windows.net.
+                      credentialsSecretRef:
+                        description: Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and AZURE_STORAGE_CONNECTION_STRING
+                          and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, and the operator never
+                          reads it. Set exactly one of credentialsSecretRef and serviceAccountName.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      serviceAccountName:
+                        description: ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload ID.
+                          The operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      certificateAuthority:
+                        description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
+                          one of configMapKeyRef and secretKeyRef.
+                        type: object
+                        properties:
+                          configMapKeyRef:
+                            description: ConfigMap key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                          secretKeyRef:
+                            description: Secret key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                    required:
+                    - container
+                  gcs:
+                    description: Google Cloud Storage bucket that stores the backups.
+                    type: object
+                    properties:
+                      bucket:
+                        description: Name of the bucket. The bucket must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 222
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9][a-z0-9._-]*[a-z0-9]$')
+                          message: Use a bucket name that consists of lower-case letters, digits, '-', '_' and '.', without
+                            gs://.
+                      endpoint:
+                        description: URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[^\s/@?#]+/?$')
+                          message: Use a URL without a path, such as https://storage.googleapis.com.
+                      credentialsSecretRef:
+                        description: Secret with the JSON key file of a Google service account, as its only key or as credentials.json.
+                          It is mounted into the backup pod, and the operator never reads it. Set exactly one of credentialsSecretRef
+                          and serviceAccountName.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      serviceAccountName:
+                        description: ServiceAccount of the backup pod, which signs in through Workload Identity Federation
+                          for GKE. Use it instead of credentialsSecretRef.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      certificateAuthority:
+                        description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
+                          one of configMapKeyRef and secretKeyRef.
+                        type: object
+                        properties:
+                          configMapKeyRef:
+                            description: ConfigMap key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                          secretKeyRef:
+                            description: Secret key that holds the CA certificates.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              key:
+                                description: Key in the ConfigMap or Secret.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                  message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            required:
+                            - key
+                            - name
+                    required:
+                    - bucket
                   persistentVolumeClaim:
                     description: PVC that stores the backups.
                     type: object
@@ -241,13 +483,46 @@ spec:
                     required:
                     - claimName
                   prefix:
-                    description: Path in the bucket or the PVC under which the backups are stored. Defaults to <namespace>/<network>.
+                    description: Path in the bucket, container or PVC under which the backups are stored. Defaults to <namespace>/<network>.
                       Two networks must not share a prefix.
                     type: string
                     maxLength: 200
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-zA-Z0-9_-][a-zA-Z0-9._-]*(/[a-zA-Z0-9_-][a-zA-Z0-9._-]*)*$')
                       message: Use a path with no leading or trailing slash, such as prod/bank.
+                  proxy:
+                    description: HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY,
+                      if your cluster injects them into pods.
+                    type: object
+                    properties:
+                      url:
+                        description: URL of the proxy, without a user name or password.
+                        type: string
+                        maxLength: 300
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^https?://[A-Za-z0-9._:\[\]-]+/?$')
+                          message: Use a URL such as http://proxy.example:3128. Put a user name and password in proxy.credentialsSecretRef.
+                      credentialsSecretRef:
+                        description: Secret with the keys username and password, if the proxy requires them.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                      noProxy:
+                        description: Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly,
+                          as in NO_PROXY. Cloud metadata services are always reached directly.
+                        type: string
+                        maxLength: 2048
+                    required:
+                    - url
                   volumeSnapshot:
                     description: Stores the backup as a VolumeSnapshot of one node's volume, named after the backup.
                     type: object
@@ -271,9 +546,10 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
                 x-kubernetes-validations:
-                - rule: '[has(self.s3), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given, given)'
-                  message: 'Set exactly one of s3: {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and
-                    volumeSnapshot: {...}.'
+                - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
+                    given)'
+                  message: 'Set exactly one of s3: {bucket: <bucket>, ...}, azure: {container: <container>, ...}, gcs: {bucket:
+                    <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and volumeSnapshot: {...}.'
                 - rule: '!has(self.volumeSnapshot) || !has(self.prefix)'
                   message: prefix cannot be used with volumeSnapshot. Remove prefix.
                 - rule: '!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)'
@@ -283,6 +559,24 @@ spec:
                     != has(self.s3.certificateAuthority.secretKeyRef)'
                   message: 'In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
                     and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.azure) || has(self.azure.credentialsSecretRef) != has(self.azure.serviceAccountName)'
+                  message: 'Set exactly one of azure.credentialsSecretRef: {name: <Secret>} and, for workload identity, azure.serviceAccountName:
+                    <ServiceAccount>.'
+                - rule: '!has(self.azure) || !has(self.azure.certificateAuthority) || has(self.azure.certificateAuthority.configMapKeyRef)
+                    != has(self.azure.certificateAuthority.secretKeyRef)'
+                  message: 'In azure.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
+                    and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.gcs) || has(self.gcs.credentialsSecretRef) != has(self.gcs.serviceAccountName)'
+                  message: 'Set exactly one of gcs.credentialsSecretRef: {name: <Secret>} and, for workload identity, gcs.serviceAccountName:
+                    <ServiceAccount>.'
+                - rule: '!has(self.gcs) || !has(self.gcs.certificateAuthority) || has(self.gcs.certificateAuthority.configMapKeyRef)
+                    != has(self.gcs.certificateAuthority.secretKeyRef)'
+                  message: 'In gcs.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
+                    and secretKeyRef: {name: <Secret>, key: <key>}.'
+                - rule: '!has(self.azure) || !has(self.azure.serviceAccountName) || has(self.azure.storageAccount)'
+                  message: Workload identity requires the name of the storage account. Set azure.storageAccount.
+                - rule: '!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)'
+                  message: proxy can be used only with s3, azure or gcs. Remove proxy.
               verify:
                 description: 'How to verify the backup after it is copied. Full: read the entire backup and verify its signatures.
                   Incremental: verify only what is new since the last backup to this destination, and verify everything once
@@ -320,19 +614,35 @@ spec:
                 - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                   message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
               schedule:
-                description: Schedule in cron format, in UTC. The five fields are minute, hour, day of the month, month and
-                  day of the week.
+                description: Schedule in cron format, as in a CronJob. The five fields are minute, hour, day of the month,
+                  month and day of the week. You can also use `@hourly`, `@daily`, `@midnight`, `@weekly`, `@monthly`, `@yearly`,
+                  `@annually`, or an interval of at least one minute, such as `@every 1h30m`.
                 type: string
                 maxLength: 100
                 x-kubernetes-validations:
-                - rule: self.matches(r'^[0-9A-Za-z*,/#-]+( [0-9A-Za-z*,/#-]+){4}$')
-                  message: Use a cron expression with five fields, such as '0 * * * *'.
+                - rule: self.matches(r'^([ \t]*[0-9A-Za-z*?,/#-]+([ \t]+[0-9A-Za-z*?,/#-]+){4}[ \t]*|@(yearly|annually|monthly|weekly|daily|midnight|hourly|every
+                    ([0-9]*[.]?[0-9]+(h|m|s|ms))+))$')
+                  message: Use a cron expression with five fields, such as '0 * * * *', or a form such as @daily or @every
+                    6h.
+                - rule: '!self.contains(''TZ='')'
+                  message: Remove TZ or CRON_TZ from the schedule, and set spec.timeZone instead.
+              timeZone:
+                description: 'IANA name of the schedule''s time zone, such as Europe/Berlin. The default is UTC. A fixed time
+                  of day runs once when the clocks change: a skipped time runs right after the change, and a repeated time
+                  runs at its first occurrence. Backup names and `retention.keepDaily` always use UTC.'
+                type: string
+                minLength: 1
+                maxLength: 64
+                x-kubernetes-validations:
+                - rule: '!self.contains('':'') && !(self in [''Local'', ''localtime'']) && timestamp(''2000-01-01T00:00:00Z'').getHours(self)
+                    >= 0'
+                  message: Use the IANA name of a time zone, such as Europe/Berlin or Etc/UTC.
               retention:
                 description: How many backups of this schedule to keep. The others are deleted after a newer backup is verified.
                 type: object
                 properties:
                   keepLast:
-                    description: Number of most recent backups to keep.
+                    description: Number of newest backups to keep, by their position in the ledger.
                     type: integer
                     minimum: 1
                     maximum: 10000
@@ -361,7 +671,9 @@ spec:
             type: object
             properties:
               conditions:
-                description: 'Conditions of the schedule. Scheduled: backups are created at the scheduled times.'
+                description: 'Conditions of the schedule. Scheduled: backups are created at the scheduled times. Failing:
+                  the schedule is invalid, its network is missing, a backup has failed, is stuck or is damaged, or old backups
+                  cannot be deleted. Overdue: a backup that was due has not succeeded in time.'
                 type: array
                 items:
                   description: A Kubernetes condition (`metav1.Condition`).
@@ -409,7 +721,8 @@ spec:
                 type: string
                 format: date-time
               verified:
-                description: The most recent backup that was verified and found intact.
+                description: The newest backup that was verified and found intact. The position in the ledger decides which
+                  backup is newest.
                 type: object
                 properties:
                   name:
@@ -429,5 +742,45 @@ spec:
                 - completedAt
                 - name
                 - txID
+              lastSuccess:
+                description: The successful backup with the latest scheduled time.
+                type: object
+                properties:
+                  name:
+                    description: Name of the CCFBackup.
+                    type: string
+                  scheduledAt:
+                    description: Time when the backup was due.
+                    type: string
+                    format: date-time
+                  completedAt:
+                    description: Time when the backup was completed.
+                    type: string
+                    format: date-time
+                required:
+                - completedAt
+                - name
+                - scheduledAt
+              lastFailure:
+                description: The failure that the Failing condition reports. It remains after the condition becomes False.
+                type: object
+                properties:
+                  reason:
+                    description: Cause of the failure, as one CamelCase word.
+                    type: string
+                  backup:
+                    description: Name of the CCFBackup, if the failure concerns one.
+                    type: string
+                  message:
+                    description: Human-readable explanation of the failure.
+                    type: string
+                  at:
+                    description: Time of the failure.
+                    type: string
+                    format: date-time
+                required:
+                - at
+                - message
+                - reason
     subresources:
       status: {}

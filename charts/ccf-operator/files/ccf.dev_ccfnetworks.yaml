@@ -369,7 +369,7 @@ spec:
                 properties:
                   size:
                     description: Size of each node's PVC. If you increase it, the operator expands existing PVCs whose StorageClass
-                      allows expansion. You cannot decrease it after the service is created.
+                      allows expansion. After the service is created, you can decrease it only as far as `status.storage.minimumSize`.
                     type: string
                     maxLength: 32
                     default: 10Gi
@@ -386,10 +386,11 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
                   accessMode:
-                    description: 'Access mode of the PVCs. It cannot be changed after the service is created. ReadWriteOncePod
-                      guarantees that only one pod mounts a volume, if the storage driver supports it. It has these costs:
-                      ledgers are not verified while their nodes run, nodes do not start from snapshots, each joining node
-                      copies the entire ledger, no files are deleted, and backups must be VolumeSnapshots.'
+                    description: 'Access mode of the PVCs. After the service is created, you can change it only to the mode
+                      that all PVCs have. ReadWriteOncePod guarantees that only one pod mounts a volume, if the storage driver
+                      supports it. It has these costs: ledgers are not verified while their nodes run, nodes do not start
+                      from snapshots, each joining node copies the entire ledger, no files are deleted, and backups must be
+                      VolumeSnapshots.'
                     type: string
                     enum:
                     - ReadWriteOnce
@@ -484,9 +485,13 @@ spec:
                   trustMachineDisks:
                     description: If true, the operator assumes that everything a CCF node wrote reached its volume, even if
                       the Kubernetes node crashed. CCF does not sync its ledger to disk, so enable this only if your storage
-                      keeps all writes after a power failure.
+                      keeps all writes after a power failure. It does not apply to nodes that ran with `spec.confidential`.
                     type: boolean
                     default: false
+                  allowUnverifiedVolumes:
+                    description: If true, the opening of a service and a rollout continue even if the operator has not found
+                      the ledger of a node with a RuntimeClass on its volume. You can then lose the ledger.
+                    type: boolean
                   snapshotBefore:
                     description: If set, the operator takes a VolumeSnapshot of each volume before a recovery uses the volume.
                     type: object
@@ -519,11 +524,12 @@ spec:
                           message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
               restore:
                 description: Backup from which to restore a new network. You must approve the loss of all transactions after
-                  the backup. This field has no effect on a network that has already started.
+                  the backup. If you change this field before you adopt the restored volume, the operator restores again.
+                  It has no effect on a network that has already started.
                 type: object
                 properties:
                   source:
-                    description: Location of the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot.
+                    description: Location of the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot.
                     type: object
                     properties:
                       s3:
@@ -626,6 +632,13 @@ spec:
                                 required:
                                 - key
                                 - name
+                          addressingStyle:
+                            description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before
+                              the endpoint''s host name, which some providers require. Defaults to Path.'
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHosted
                           serverSideEncryption:
                             description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
                             type: string
@@ -661,6 +674,211 @@ spec:
                             - mode
                         required:
                         - bucket
+                      azure:
+                        description: Azure Blob Storage container that stores the backups.
+                        type: object
+                        properties:
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9](-?[a-z0-9])+$')
+                              message: Use a container name that consists of lower-case letters, digits and single '-' characters.
+                          storageAccount:
+                            description: Name of the storage account. Defaults to the account in the credentials Secret. Required
+                              with serviceAccountName.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]+$')
+                              message: Use only the account's name, which consists of lower-case letters and digits.
+                          endpoint:
+                            description: URL of the account's Blob service, without the container. Defaults to the endpoint
+                              in the connection string, or else to https://<storageAccount>.blob.core.windows.net.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[^\s/@?#]+(/[a-z0-9]+)?/?$')
+                              message: Use a URL without a container or a SAS token, such as https://myaccount.blob.core.windows.net.
+                          credentialsSecretRef:
+                            description: Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and AZURE_STORAGE_CONNECTION_STRING
+                              and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, and the operator
+                              never reads it. Set exactly one of credentialsSecretRef and serviceAccountName.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          serviceAccountName:
+                            description: ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload
+                              ID. The operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          certificateAuthority:
+                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
+                              exactly one of configMapKeyRef and secretKeyRef.
+                            type: object
+                            properties:
+                              configMapKeyRef:
+                                description: ConfigMap key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object, in the namespace of the network.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                              secretKeyRef:
+                                description: Secret key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object, in the namespace of the network.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                        required:
+                        - container
+                      gcs:
+                        description: Google Cloud Storage bucket that stores the backups.
+                        type: object
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9][a-z0-9._-]*[a-z0-9]$')
+                              message: Use a bucket name that consists of lower-case letters, digits, '-', '_' and '.', without
+                                gs://.
+                          endpoint:
+                            description: URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[^\s/@?#]+/?$')
+                              message: Use a URL without a path, such as https://storage.googleapis.com.
+                          credentialsSecretRef:
+                            description: Secret with the JSON key file of a Google service account, as its only key or as
+                              credentials.json. It is mounted into the backup pod, and the operator never reads it. Set exactly
+                              one of credentialsSecretRef and serviceAccountName.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          serviceAccountName:
+                            description: ServiceAccount of the backup pod, which signs in through Workload Identity Federation
+                              for GKE. Use it instead of credentialsSecretRef.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          certificateAuthority:
+                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
+                              exactly one of configMapKeyRef and secretKeyRef.
+                            type: object
+                            properties:
+                              configMapKeyRef:
+                                description: ConfigMap key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object, in the namespace of the network.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                              secretKeyRef:
+                                description: Secret key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object, in the namespace of the network.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                        required:
+                        - bucket
                       persistentVolumeClaim:
                         description: PVC that stores the backups.
                         type: object
@@ -676,13 +894,46 @@ spec:
                         required:
                         - claimName
                       prefix:
-                        description: Path in the bucket or the PVC under which the backups are stored. Defaults to <namespace>/<network>.
-                          Two networks must not share a prefix.
+                        description: Path in the bucket, container or PVC under which the backups are stored. Defaults to
+                          <namespace>/<network>. Two networks must not share a prefix.
                         type: string
                         maxLength: 200
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-zA-Z0-9_-][a-zA-Z0-9._-]*(/[a-zA-Z0-9_-][a-zA-Z0-9._-]*)*$')
                           message: Use a path with no leading or trailing slash, such as prod/bank.
+                      proxy:
+                        description: HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and
+                          NO_PROXY, if your cluster injects them into pods.
+                        type: object
+                        properties:
+                          url:
+                            description: URL of the proxy, without a user name or password.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[A-Za-z0-9._:\[\]-]+/?$')
+                              message: Use a URL such as http://proxy.example:3128. Put a user name and password in proxy.credentialsSecretRef.
+                          credentialsSecretRef:
+                            description: Secret with the keys username and password, if the proxy requires them.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object, in the namespace of the network.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          noProxy:
+                            description: Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly,
+                              as in NO_PROXY. Cloud metadata services are always reached directly.
+                            type: string
+                            maxLength: 2048
+                        required:
+                        - url
                       volumeSnapshot:
                         description: VolumeSnapshot of a node's volume to restore from.
                         type: object
@@ -698,9 +949,10 @@ spec:
                         required:
                         - name
                     x-kubernetes-validations:
-                    - rule: '[has(self.s3), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given, given)'
-                      message: 'Set exactly one of s3: {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>}
-                        and volumeSnapshot: {...}.'
+                    - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
+                        given)'
+                      message: 'Set exactly one of s3: {bucket: <bucket>, ...}, azure: {container: <container>, ...}, gcs:
+                        {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and volumeSnapshot: {...}.'
                     - rule: '!has(self.volumeSnapshot) || !has(self.prefix)'
                       message: prefix cannot be used with volumeSnapshot. Remove prefix.
                     - rule: '!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)'
@@ -710,8 +962,27 @@ spec:
                         != has(self.s3.certificateAuthority.secretKeyRef)'
                       message: 'In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
                         and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.azure) || has(self.azure.credentialsSecretRef) != has(self.azure.serviceAccountName)'
+                      message: 'Set exactly one of azure.credentialsSecretRef: {name: <Secret>} and, for workload identity,
+                        azure.serviceAccountName: <ServiceAccount>.'
+                    - rule: '!has(self.azure) || !has(self.azure.certificateAuthority) || has(self.azure.certificateAuthority.configMapKeyRef)
+                        != has(self.azure.certificateAuthority.secretKeyRef)'
+                      message: 'In azure.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key:
+                        <key>} and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.gcs) || has(self.gcs.credentialsSecretRef) != has(self.gcs.serviceAccountName)'
+                      message: 'Set exactly one of gcs.credentialsSecretRef: {name: <Secret>} and, for workload identity,
+                        gcs.serviceAccountName: <ServiceAccount>.'
+                    - rule: '!has(self.gcs) || !has(self.gcs.certificateAuthority) || has(self.gcs.certificateAuthority.configMapKeyRef)
+                        != has(self.gcs.certificateAuthority.secretKeyRef)'
+                      message: 'In gcs.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key:
+                        <key>} and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.azure) || !has(self.azure.serviceAccountName) || has(self.azure.storageAccount)'
+                      message: Workload identity requires the name of the storage account. Set azure.storageAccount.
+                    - rule: '!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)'
+                      message: proxy can be used only with s3, azure or gcs. Remove proxy.
                   backup:
-                    description: Name of the backup to restore. Defaults to the most recent backup.
+                    description: Name of the backup to restore. Defaults to the backup that reaches furthest in the ledger.
+                      Required if the location has several branches or an unreadable manifest.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -747,8 +1018,8 @@ spec:
                       message: Use a subject name that starts with CN=, such as CN=Bank.
                   subjectAltNames:
                     description: Additional subject alternative names for the node certificates, for example those of a load
-                      balancer or an ingress. Use the form `dNSName:<name>` or `iPAddress:<address>`. The names of the node
-                      and of the Service are always included.
+                      balancer or a Gateway. Use the form `dNSName:<name>` or `iPAddress:<address>`. The names of the node
+                      and of the Services are always included. A change applies only to new nodes.
                     type: array
                     maxItems: 32
                     items:
@@ -855,14 +1126,28 @@ spec:
                   evictions:
                     description: 'When the PodDisruptionBudget allows a CCF node to be evicted. OneAtATime: one node can be
                       evicted while all nodes are healthy, because some upgrade tools do not start if no disruption is allowed.
-                      After the operator detects a drain, it blocks evictions until it has replaced the affected node. This
-                      mode allows no early eviction in a network of one or two nodes. AfterReplacement: a node can be evicted
-                      only after it is replaced. In both modes, one node can be evicted if no replacement is possible.'
+                      After the operator detects a drain, it blocks evictions until it has replaced the affected node. AfterReplacement:
+                      a node can be evicted only after it is replaced. In both modes, one node can be evicted if no replacement
+                      is possible. No eviction may cost the quorum, so a network of one or two nodes allows none.'
                     type: string
                     enum:
                     - OneAtATime
                     - AfterReplacement
                     default: OneAtATime
+                  rebalance:
+                    description: 'When the operator replaces nodes so that the network survives the loss of a Kubernetes node
+                      or a zone. Automatic: whenever that becomes possible. Manual: only if `rebalanceRequestedAt` changes.
+                      If absent, it is Automatic, except for a network that an operator release without rebalancing created.
+                      The Cluster Autoscaler may move nodes only with Automatic.'
+                    type: string
+                    enum:
+                    - Automatic
+                    - Manual
+                  rebalanceRequestedAt:
+                    description: Change this value to rebalance the nodes once, or to retry after rebalancing failed. By convention,
+                      it is a timestamp.
+                    type: string
+                    maxLength: 64
               consensus:
                 description: Settings of the consensus protocol.
                 type: object
@@ -1172,6 +1457,129 @@ spec:
                 - rule: '!has(self.redirections)'
                   message: Remove the field redirections. Backup nodes forward requests to the primary, so that clients can
                     use any node.
+              services:
+                description: Settings of the Services for clients and for members. Changing them replaces no node. List their
+                  external DNS names and IP addresses in `certificates.subjectAltNames`.
+                type: object
+                properties:
+                  client:
+                    description: Settings of the Service `<network>`, which selects the nodes of the open service.
+                    type: object
+                    properties:
+                      type:
+                        description: Type of the Service. If absent, it is ClusterIP.
+                        type: string
+                        enum: &id001
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
+                      annotations:
+                        description: Annotations of the Service, for example for a cloud load balancer or for external-dns.
+                        type: object
+                        maxProperties: 32
+                        additionalProperties:
+                          type: string
+                          maxLength: 4096
+                      externalTrafficPolicy:
+                        description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
+                          match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
+                        type: string
+                        enum: &id002
+                        - Cluster
+                        - Local
+                      loadBalancerSourceRanges:
+                        description: IPv4 ranges that the load balancer admits. If absent or empty, it admits all sources.
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: string
+                          maxLength: 18
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
+                            message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
+                        x-kubernetes-list-type: atomic
+                      loadBalancerClass:
+                        description: Load balancer implementation. If absent, the cluster's default applies.
+                        type: string
+                        maxLength: 317
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: Use a name with an optional DNS prefix, such as example.com/internal.
+                    x-kubernetes-validations:
+                    - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''ccf.dev/''))'
+                      message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as
+                        example.com/team.
+                    - rule: '!has(self.annotations) || self.annotations.all(k, k.lowerAscii().matches(r''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$''))'
+                      message: annotations has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.',
+                        with an optional DNS prefix, such as example.com/team.
+                    - rule: (has(self.type) && self.type == 'LoadBalancer') || (!has(self.loadBalancerSourceRanges) && !has(self.loadBalancerClass))
+                      message: 'loadBalancerSourceRanges and loadBalancerClass require type: LoadBalancer. Set that type,
+                        or remove them.'
+                    - rule: '!has(self.externalTrafficPolicy) || (has(self.type) && self.type != ''ClusterIP'')'
+                      message: 'externalTrafficPolicy requires type: NodePort or type: LoadBalancer. Set one of these types,
+                        or remove it.'
+                    - rule: '!(has(self.type) && self.type == ''LoadBalancer'') || !(has(oldSelf.type) && oldSelf.type ==
+                        ''LoadBalancer'') || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass)
+                        || self.loadBalancerClass == oldSelf.loadBalancerClass))'
+                      message: 'Kubernetes cannot change the loadBalancerClass of a load balancer. First set type: ClusterIP,
+                        and wait until the Service has that type.'
+                  governance:
+                    description: Settings of the Service `<network>-governance`, which selects the nodes of the new, open
+                      or recovered service that the members should act on.
+                    type: object
+                    properties:
+                      type:
+                        description: Type of the Service. If absent, it is ClusterIP.
+                        type: string
+                        enum: *id001
+                      annotations:
+                        description: Annotations of the Service, for example for a cloud load balancer or for external-dns.
+                        type: object
+                        maxProperties: 32
+                        additionalProperties:
+                          type: string
+                          maxLength: 4096
+                      externalTrafficPolicy:
+                        description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
+                          match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
+                        type: string
+                        enum: *id002
+                      loadBalancerSourceRanges:
+                        description: IPv4 ranges that the load balancer admits. If absent or empty, it admits all sources.
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: string
+                          maxLength: 18
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
+                            message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
+                        x-kubernetes-list-type: atomic
+                      loadBalancerClass:
+                        description: Load balancer implementation. If absent, the cluster's default applies.
+                        type: string
+                        maxLength: 317
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: Use a name with an optional DNS prefix, such as example.com/internal.
+                    x-kubernetes-validations:
+                    - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''ccf.dev/''))'
+                      message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as
+                        example.com/team.
+                    - rule: '!has(self.annotations) || self.annotations.all(k, k.lowerAscii().matches(r''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$''))'
+                      message: annotations has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.',
+                        with an optional DNS prefix, such as example.com/team.
+                    - rule: (has(self.type) && self.type == 'LoadBalancer') || (!has(self.loadBalancerSourceRanges) && !has(self.loadBalancerClass))
+                      message: 'loadBalancerSourceRanges and loadBalancerClass require type: LoadBalancer. Set that type,
+                        or remove them.'
+                    - rule: '!has(self.externalTrafficPolicy) || (has(self.type) && self.type != ''ClusterIP'')'
+                      message: 'externalTrafficPolicy requires type: NodePort or type: LoadBalancer. Set one of these types,
+                        or remove it.'
+                    - rule: '!(has(self.type) && self.type == ''LoadBalancer'') || !(has(oldSelf.type) && oldSelf.type ==
+                        ''LoadBalancer'') || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass)
+                        || self.loadBalancerClass == oldSelf.loadBalancerClass))'
+                      message: 'Kubernetes cannot change the loadBalancerClass of a load balancer. First set type: ClusterIP,
+                        and wait until the Service has that type.'
               networkPolicy:
                 description: Settings of the NetworkPolicy that restricts access to the nodes. It exists only if the chart
                   value `networkPolicies.enabled` is true.
@@ -1201,6 +1609,38 @@ spec:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-list-type: atomic
+                  members:
+                    description: Peers of the members, which can connect in addition to `clients`. Members use the client
+                      interface, so these peers can also reach the application.
+                    type: array
+                    maxItems: 64
+                    items:
+                      description: A NetworkPolicy peer. Set either ipBlock, or one or both selectors.
+                      type: object
+                      properties:
+                        podSelector:
+                          description: Selects pods by label. If empty, it selects all pods.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        namespaceSelector:
+                          description: Selects namespaces by label. If absent, it selects the network's namespace. If empty,
+                            it selects all namespaces.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        ipBlock:
+                          description: Selects external IP ranges with `cidr` and `except`.
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                    x-kubernetes-list-type: atomic
+              dnsSuffix:
+                description: DNS zone for nodes that cannot use cluster DNS. Each node publishes the name `<node>.<network>-nodes.<namespace>.<dnsSuffix>`,
+                  and the operator annotates the headless Service so that external-dns creates the records. The nodes and
+                  the operator must resolve them. Changing it starts a rollout.
+                type: string
+                maxLength: 80
+                x-kubernetes-validations:
+                - rule: self.matches(r'^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z]([-a-z0-9]{0,61}[a-z0-9])?$')
+                  message: Use a lower-case DNS name without a leading or trailing dot, such as ccf.internal.
               serviceSubjectName:
                 description: Subject name of the service certificate. CCF's default is `CN=CCF Service`. It cannot be changed
                   after the service is created.
@@ -1310,6 +1750,65 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 4096
+              confidential:
+                description: If set, the nodes run on AMD SEV-SNP in pods that contain only the CCF container. This has not
+                  been tested on confidential hardware.
+                type: object
+                properties:
+                  platform:
+                    description: 'Platform that runs the nodes. AKSVirtualNodes: confidential Azure Container Instances, through
+                      virtual nodes in AKS.'
+                    type: string
+                    enum:
+                    - AKSVirtualNodes
+                  securityPolicy:
+                    description: Security policy of the node pods. Its SHA-256 digest is the host data that the nodes attest.
+                      Changing the policy starts a rollout, which waits until the members allow the new host data.
+                    type: object
+                    properties:
+                      configMapKeyRef:
+                        description: ConfigMap key that holds the policy, as Rego text or as the base64 that the generator
+                          prints.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          key:
+                            description: Key in the ConfigMap or Secret.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                              message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                        required:
+                        - key
+                        - name
+                      hostData:
+                        description: If set, nodes use only the policy with this SHA-256 digest, and editing the ConfigMap
+                          starts no rollout. `kubectl ccf rollout abort` sets it to return to the previous policy.
+                        type: string
+                        maxLength: 64
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[0-9a-f]{64}$')
+                          message: Use a SHA-256 digest of 64 lower-case hexadecimal digits.
+                    required:
+                    - configMapKeyRef
+                  allowVirtual:
+                    description: If true, the members can open the service even if its nodes do not report SEV-SNP. Nothing
+                      is protected then, so use it only to try this setup on an ordinary cluster. Changing it replaces no
+                      node.
+                    type: boolean
+                    default: false
+                required:
+                - platform
+                - securityPolicy
               jwt:
                 description: Settings for issuers of JSON Web Tokens.
                 type: object
@@ -1470,8 +1969,86 @@ spec:
                           memory: 256Mi
                         additionalProperties:
                           x-kubernetes-int-or-string: true
+                  helperResources:
+                    description: Resource requests and limits of the helper pods, which probe images and which verify, copy,
+                      back up and restore ledgers. For each value that you omit, the operator chooses one that fits the namespace's
+                      LimitRanges. A change replaces no node.
+                    type: object
+                    properties:
+                      requests:
+                        description: Resources to reserve.
+                        type: object
+                        properties:
+                          cpu:
+                            description: CPU, such as `250m`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                          memory:
+                            description: Memory, such as `256Mi`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                          ephemeral-storage:
+                            description: Local disk space, such as `1Gi`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                      limits:
+                        description: Maximum resources that a helper pod can use.
+                        type: object
+                        properties:
+                          cpu:
+                            description: CPU, such as `250m`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                          memory:
+                            description: Memory, such as `256Mi`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                          ephemeral-storage:
+                            description: Local disk space, such as `1Gi`.
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                : self >= 0'
+                              message: Use a quantity such as 500m, 2 or 256Mi.
+                    x-kubernetes-validations:
+                    - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)
+                        || !(type(self.requests.cpu) == string ? quantity(self.requests.cpu) : quantity(''0'').add(int(self.requests.cpu))).isGreaterThan((type(self.limits.cpu)
+                        == string ? quantity(self.limits.cpu) : quantity(''0'').add(int(self.limits.cpu))))'
+                      message: requests.cpu cannot exceed limits.cpu. Lower the request or raise the limit.
+                    - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory)
+                        || !(type(self.requests.memory) == string ? quantity(self.requests.memory) : quantity(''0'').add(int(self.requests.memory))).isGreaterThan((type(self.limits.memory)
+                        == string ? quantity(self.limits.memory) : quantity(''0'').add(int(self.limits.memory))))'
+                      message: requests.memory cannot exceed limits.memory. Lower the request or raise the limit.
+                    - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.ephemeral__dash__storage) || !has(self.limits.ephemeral__dash__storage)
+                        || !(type(self.requests.ephemeral__dash__storage) == string ? quantity(self.requests.ephemeral__dash__storage)
+                        : quantity(''0'').add(int(self.requests.ephemeral__dash__storage))).isGreaterThan((type(self.limits.ephemeral__dash__storage)
+                        == string ? quantity(self.limits.ephemeral__dash__storage) : quantity(''0'').add(int(self.limits.ephemeral__dash__storage))))'
+                      message: requests.ephemeral-storage cannot exceed limits.ephemeral-storage. Lower the request or raise
+                        the limit.
                   nodeSelector:
-                    description: Labels that a Kubernetes node must have to run the pods.
+                    description: 'Labels that a Kubernetes node must have to run the pods. With `confidential`, they apply
+                      only to the node pods, and are merged into the default `virtualization: virtualnode2`.'
                     type: object
                     additionalProperties:
                       type: string
@@ -1508,7 +2085,7 @@ spec:
                           format: int64
                     x-kubernetes-list-type: atomic
                   priorityClassName:
-                    description: PriorityClass of the pods.
+                    description: PriorityClass of the node pods and the helper pods.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -1516,7 +2093,8 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
                   serviceAccountName:
-                    description: ServiceAccount of the pods. Its token is never mounted.
+                    description: ServiceAccount of the node pods and the helper pods. Its token is never mounted. The ServiceAccount
+                      of a backup location takes precedence.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -1531,6 +2109,14 @@ spec:
                     maximum: 2147483647
                     format: int32
                     default: 1000
+                  userAssignment:
+                    description: 'Source of the pods'' user ID. Fixed (the default): the pods run as runAsUser. Platform:
+                      the pods set no runAsUser, runAsGroup or fsGroup, and the cluster must assign the same IDs to all of
+                      them, as OpenShift does. After the service is created, you can change only from Platform to Fixed.'
+                    type: string
+                    enum:
+                    - Fixed
+                    - Platform
                   seLinuxOptions:
                     description: SELinux level of the pods. If SELinux is enforced, pods can read each other's volumes only
                       at the same level. Scrubbing and copying the ledger to joining nodes require this. OpenShift assigns
@@ -1562,8 +2148,9 @@ spec:
                       type: string
                       maxLength: 4096
                   runtimeClassName:
-                    description: RuntimeClass of the node pods. Confidential runtimes are not supported. Kata Containers with
-                      `shared_fs=none` may never write to the volume, which would lose the ledger.
+                    description: RuntimeClass of the node pods. Some runtimes, such as Kata Containers with `shared_fs=none`,
+                      never write to the volume. The operator therefore checks each node's volume from a pod without this
+                      class. If the ledger is missing, it does not ask the members to open the service, and it stops a rollout.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -1594,7 +2181,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: &id001
+                            enum: &id003
                             - RuntimeDefault
                             - Localhost
                           localhostProfile:
@@ -1617,7 +2204,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: *id001
+                            enum: *id003
                           localhostProfile:
                             description: Name of the profile. Required if type is Localhost, and not allowed otherwise.
                             type: string
@@ -1706,15 +2293,16 @@ spec:
                       - topologyKey
                   hostSpread:
                     description: Whether running each CCF node on a different Kubernetes node is required or only preferred.
+                      With `confidential`, it is always only preferred.
                     type: string
-                    enum: &id002
+                    enum: &id004
                     - Required
                     - Preferred
                     default: Required
                   zoneSpread:
                     description: Whether spreading the CCF nodes across zones is required or only preferred.
                     type: string
-                    enum: *id002
+                    enum: *id004
                     default: Preferred
                 x-kubernetes-validations:
                 - rule: '!has(self.labels) || !self.labels.exists(k, k.startsWith(''ccf.dev/'') || k == ''app.kubernetes.io/name''
@@ -1723,6 +2311,8 @@ spec:
                     ccf.dev/, are reserved. The operator uses them to find its pods. Use another key, such as example.com/team.
                 - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''ccf.dev/''))'
                   message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as example.com/team.
+                - rule: '!(has(self.userAssignment) && self.userAssignment == ''Platform'') || self.runAsUser == 1000'
+                  message: pods.runAsUser has no effect if pods.userAssignment is Platform. Remove one of them.
               logLevel:
                 description: Log level of the CCF nodes.
                 type: string
@@ -1789,6 +2379,23 @@ spec:
             - image
             - members
             x-kubernetes-validations:
+            - rule: '!has(self.confidential) || !has(self.pods.runtimeClassName)'
+              message: pods.runtimeClassName cannot be used with confidential, because the platform provides the runtime.
+                Remove it.
+            - rule: '!has(self.confidential) || !has(self.pods.supplementalGroups) || self.pods.supplementalGroups.size()
+                == 0'
+              message: pods.supplementalGroups cannot be used with confidential, because the security policy would deny the
+                node pods. Remove it.
+            - rule: '!has(self.confidential) || !has(self.pods.securityContext) || !has(self.pods.securityContext.seccompProfile)'
+              message: pods.securityContext.seccompProfile cannot be used with confidential, because the security policy would
+                deny the node pods. Remove it.
+            - rule: '!has(self.confidential) || !(has(self.pods.userAssignment) && self.pods.userAssignment == ''Platform'')'
+              message: 'pods.userAssignment: Platform cannot be used with confidential, because the security policy names
+                the user. Remove it.'
+            - rule: '!has(self.confidential) || !has(self.pods.annotations) || !(''microsoft.containerinstance.virtualnode.ccepolicy''
+                in self.pods.annotations)'
+              message: The annotation microsoft.containerinstance.virtualnode.ccepolicy cannot be used with confidential,
+                because confidential.securityPolicy provides the policy. Remove it.
             - rule: self.members.exists(m, (has(m.encryptionPublicKey) && (!has(m.recoveryRole) || m.recoveryRole == 'Participant'))
                 || (has(m.encryptionPublicKey) && has(m.recoveryRole) && m.recoveryRole == 'Owner'))
               message: No member holds a recovery share, so CCF would refuse to open the service. Give at least one member
@@ -1945,8 +2552,8 @@ spec:
               conditions:
                 description: 'Conditions of the network: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress,
                   GovernanceRequired, ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, VersionOutdated,
-                  Progressing, Reconciling and Stalled. OperatorMemberUsable is present only if the spec configures an operator
-                  member.'
+                  FailureTolerant, SevSnpReported, Progressing, Reconciling and Stalled. OperatorMemberUsable is present only
+                  if the spec configures an operator member.'
                 type: array
                 x-kubernetes-list-map-keys:
                 - type
@@ -2224,7 +2831,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: &id003
+                          enum: &id005
                           - Primary
                           - Backup
                           - NoPrimary
@@ -2368,6 +2975,10 @@ spec:
                 required:
                 - members
                 - service
+              openingHold:
+                description: Reason why the members must not open the new or recovered service yet, such as PlatformMismatch.
+                  While it is set, `kubectl ccf` refuses to open the service and to submit recovery shares.
+                type: string
               highWaterMark:
                 description: Highest committed TxID that the operator has seen.
                 type: object
@@ -2449,7 +3060,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: The record of one CCF node. Each node has exactly one pod, one process and one CCF node ID.
+                  description: The record of one CCF node. Each node has one pod at a time, one process and one CCF node ID.
                   type: object
                   properties:
                     name:
@@ -2486,6 +3097,17 @@ spec:
                         node is planned. Absent if a previous operator release planned the node without this port.
                       type: integer
                       format: int64
+                    dnsSuffix:
+                      description: Value of `spec.dnsSuffix` when the node was planned. If absent, the node publishes its
+                        name in cluster DNS.
+                      type: string
+                    awaitsDNS:
+                      description: True for a joining node until its name under `dnsSuffix` resolves. Do not trust it before
+                        then.
+                      type: boolean
+                    ownVM:
+                      description: True if the pod has its own VM. Any termination can then lose the node's last writes.
+                      type: boolean
                     closedEndpoints:
                       description: Paths that the node rejects on the client port. They are fixed when the node is planned.
                         Absent if they are unknown, or if a previous operator release planned the node without closing any.
@@ -2504,12 +3126,62 @@ spec:
                     podUid:
                       description: 'Internal: UID of the node''s pod. Set after the pod is created.'
                       type: string
+                    staging:
+                      description: 'Internal: Set if a staging pod prepares the volume instead of an init container. It is
+                        fixed when the node is planned. Until the node''s own pod exists, the other fields describe the staging
+                        pod.'
+                      type: object
+                      properties:
+                        podUid:
+                          description: 'Internal: UID of the staging pod. Set after the pod is created.'
+                          type: string
+                        report:
+                          description: 'Internal: Report of the staging pod. Set after it has succeeded.'
+                          type: string
+                    placement:
+                      description: 'Internal: Guidance for the scheduler. It is fixed when a joining node is planned. Absent
+                        if the operator could not list the Kubernetes nodes.'
+                      type: object
+                      properties:
+                        uncounted:
+                          description: 'Internal: Nodes that will leave, and that the pod''s spread constraints do not count.'
+                          type: array
+                          items:
+                            type: string
+                          x-kubernetes-list-type: atomic
+                        zones:
+                          description: 'Internal: Zones that the pod prefers.'
+                          type: array
+                          items:
+                            type: string
+                          x-kubernetes-list-type: atomic
+                        fallbackZones:
+                          description: 'Internal: Zones that it prefers if those are full.'
+                          type: array
+                          items:
+                            type: string
+                          x-kubernetes-list-type: atomic
+                        fullZones:
+                          description: 'Internal: Zones in which the previous pod for this place could not be scheduled.'
+                          type: array
+                          items:
+                            type: string
+                          x-kubernetes-list-type: atomic
+                        tentative:
+                          description: 'Internal: Whether the operator accepts a worse place if the pod is not scheduled soon.'
+                          type: boolean
+                        failed:
+                          description: 'Internal: Whether the node was stopped for that reason.'
+                          type: boolean
                     machine:
                       description: The Kubernetes node that the pod was scheduled on.
                       type: object
                       properties:
                         name:
                           description: Name of the Kubernetes node.
+                          type: string
+                        zone:
+                          description: Zone of the Kubernetes node. Absent if it is unknown.
                           type: string
                         uid:
                           description: 'Internal: UID of the Kubernetes node.'
@@ -2534,6 +3206,14 @@ spec:
                     ccfVersion:
                       description: CCF version that the node reports.
                       type: string
+                    platform:
+                      description: Platform that the node names in its attestation report. The operator does not verify the
+                        report. Virtual protects nothing. Absent until the node has joined and reported it.
+                      type: string
+                      enum:
+                      - Virtual
+                      - SEV-SNP
+                      - Other
                     imageVersion:
                       description: 'Internal: CCF version of the image when the node was planned. The node''s configuration
                         is written for this version. Absent if the version was unknown.'
@@ -2671,6 +3351,10 @@ spec:
                       description: Image of the `ccf` container. It is fixed when the node is planned. Absent if a previous
                         operator release planned the node.
                       type: string
+                    hostData:
+                      description: SHA-256 digest of the security policy that the operator gave the node's pod. It is not
+                        read from the node's attestation report.
+                      type: string
                     entrypoint:
                       description: 'Internal: Command of the `ccf` container, without the arguments that the operator adds.
                         It is fixed when the node is planned.'
@@ -2807,6 +3491,37 @@ spec:
                           description: Additional free space, in bytes, that the backfill needed, if known.
                           type: integer
                           format: int64
+                    writeCheck:
+                      description: Whether the node's writes reach its volume. Set only if its pod has a RuntimeClass.
+                      type: object
+                      properties:
+                        result:
+                          description: 'Found: the transaction is on the volume. Missing: it is not. Unchecked: the check
+                            could not run.'
+                          type: string
+                          enum:
+                          - Pending
+                          - Found
+                          - Missing
+                          - Unchecked
+                          - Other
+                        at:
+                          description: Time of the result.
+                          type: string
+                          format: date-time
+                        runtimeClass:
+                          description: RuntimeClass of the node's pod.
+                          type: string
+                        txId:
+                          description: Transaction to look for. The node wrote it and reported it as committed.
+                          type: string
+                        message:
+                          description: Why the result is Missing or Unchecked.
+                          type: string
+                      required:
+                      - at
+                      - result
+                      - runtimeClass
                     startedFrom:
                       description: 'Internal: For the first node of a service, a digest of the spec and the files that it
                         started from. If the node fails, the operator starts another one only after they change.'
@@ -2852,7 +3567,7 @@ spec:
                           type: string
                         diskKept:
                           description: Whether the Kubernetes node was still running, with the same boot ID, after the process
-                            terminated. If so, everything that the process wrote is on the disk.
+                            terminated. If so, everything that the process wrote is on the disk. Always false with `ownVM`.
                           type: boolean
                         outOfMemory:
                           description: Whether the container was killed because it exceeded its memory limit.
@@ -3137,6 +3852,19 @@ spec:
                       format: date-time
                   required:
                   - name
+              storage:
+                description: Size and access mode of the bound PVCs, which limit changes of `spec.storage`.
+                type: object
+                properties:
+                  minimumSize:
+                    description: Smallest size to which you can lower `spec.storage.size`. It is the size of the smallest
+                      volume that a node uses.
+                    type: string
+                  accessMode:
+                    description: Access mode of the PVCs. Absent if they differ.
+                    type: string
+                required:
+                - minimumSize
               images:
                 description: The CCF version of each image that the spec or a recorded node uses.
                 type: array
@@ -3616,7 +4344,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: *id003
+                          enum: *id005
                         primary:
                           description: CCF node ID of the primary, according to this node.
                           type: string
@@ -4075,6 +4803,9 @@ spec:
                         items:
                           type: string
                         x-kubernetes-list-type: atomic
+                      hostData:
+                        description: Digest of the security policy, if there is one.
+                        type: string
                       digest:
                         description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
                           if a previous operator release planned the nodes.'
@@ -4094,6 +4825,9 @@ spec:
                         items:
                           type: string
                         x-kubernetes-list-type: atomic
+                      hostData:
+                        description: Digest of the security policy, if there is one.
+                        type: string
                       digest:
                         description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
                           if a previous operator release planned the nodes.'
@@ -4199,6 +4933,75 @@ spec:
                 - startedAt
                 - to
                 - total
+              placement:
+                description: The failures that the network survives with its current placement, and the state of rebalancing.
+                type: object
+                properties:
+                  survivesHostLoss:
+                    description: Whether a quorum remains if any one Kubernetes node is lost. Absent if unknown.
+                    type: boolean
+                  survivesZoneLoss:
+                    description: Whether a quorum remains if any one zone is lost. Absent if unknown.
+                    type: boolean
+                  rebalancesByDefault:
+                    description: Whether the operator rebalances automatically if `spec.rollout.rebalance` is absent. It is
+                      false for a network that an operator release without rebalancing created.
+                    type: boolean
+                  move:
+                    description: The move that is in progress.
+                    type: object
+                    properties:
+                      node:
+                        description: Name of the node to replace.
+                        type: string
+                      domain:
+                        description: Kind of failure domain that the node must leave.
+                        type: string
+                        enum:
+                        - Host
+                        - Zone
+                      startedAt:
+                        description: Time when the move began.
+                        type: string
+                        format: date-time
+                    required:
+                    - domain
+                    - node
+                    - startedAt
+                  failure:
+                    description: Why rebalancing has stopped.
+                    type: object
+                    properties:
+                      count:
+                        description: Number of abandoned moves.
+                        type: integer
+                        format: int64
+                      at:
+                        description: Time when the last move was abandoned.
+                        type: string
+                        format: date-time
+                      message:
+                        description: Why the last move was abandoned.
+                        type: string
+                      circumstances:
+                        description: 'Internal: Digest of the Kubernetes nodes and pod settings at that time. A retry requires
+                          a change.'
+                        type: string
+                    required:
+                    - at
+                    - circumstances
+                    - count
+                    - message
+                  acceptedRequest:
+                    description: 'Internal: Last value of `spec.rollout.rebalanceRequestedAt` that the operator has seen.'
+                    type: string
+                  requestPending:
+                    description: Whether a requested rebalance has not finished yet.
+                    type: boolean
+              hostData:
+                description: SHA-256 digest of the security policy that the spec requests. The members must allow this host
+                  data before nodes with the policy can join. Set only with `spec.confidential`.
+                type: string
               currentRevision:
                 description: The last revision that all nodes ran. A failed or aborted rollout returns to it.
                 type: object
@@ -4212,6 +5015,9 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  hostData:
+                    description: Digest of the security policy, if there is one.
+                    type: string
                   digest:
                     description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent if
                       a previous operator release planned the nodes.'
@@ -4236,6 +5042,9 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  hostData:
+                    description: Digest of the security policy, if there is one.
+                    type: string
                   settings:
                     description: 'Internal: Settings from `currentRevision`. They are used after a rollout fails, or if the
                       fallback image does not support the spec''s settings. If absent, the spec''s settings are used.'
@@ -4253,6 +5062,9 @@ spec:
                         items:
                           type: string
                         x-kubernetes-list-type: atomic
+                      hostData:
+                        description: Digest of the security policy, if there is one.
+                        type: string
                       digest:
                         description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
                           if a previous operator release planned the nodes.'
@@ -4385,6 +5197,23 @@ spec:
                           description: Number of recoveries that CCF recorded for that service.
                           type: integer
                           format: int64
+                        backup:
+                          description: The backup that the volume holds, if the volume was restored.
+                          type: object
+                          properties:
+                            name:
+                              description: Name of the backup or the VolumeSnapshot.
+                              type: string
+                            createdAt:
+                              description: Time when the backup was created.
+                              type: string
+                              format: date-time
+                            txID:
+                              description: TxID of the last transaction in the backup.
+                              type: string
+                            warning:
+                              description: Why this may be the wrong backup. Set only if spec.restore names no backup.
+                              type: string
                         shows:
                           description: Human-readable summary of what is known about the volume.
                           type: string
@@ -4458,6 +5287,30 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
+                  backups:
+                    description: The backup on each adopted volume that was restored, by PVC name.
+                    type: object
+                    additionalProperties:
+                      description: A backup that was restored to a volume. A field is absent if a previous operator release
+                        did not record it.
+                      type: object
+                      properties:
+                        name:
+                          description: Name of the backup or the VolumeSnapshot.
+                          type: string
+                        createdAt:
+                          description: Time when the backup was created.
+                          type: string
+                          format: date-time
+                        txID:
+                          description: TxID of the last transaction in the backup.
+                          type: string
+                        warning:
+                          description: Why this may be the wrong backup. Set only if spec.restore names no backup.
+                          type: string
+                  restoreDigest:
+                    description: 'Internal: Digest of spec.restore at the time of the adoption.'
+                    type: string
                   possibleLoss:
                     description: Services that were opened after the adopted one and whose ledgers are not on any volume.
                       Each item is one sentence.
@@ -4471,6 +5324,16 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
+                  writeRisks:
+                    description: 'Internal: Why a node''s writes may never have left its pod, by CCF node ID.'
+                    type: object
+                    additionalProperties:
+                      description: 'Internal: Why a node''s writes may never have left its pod.'
+                      type: string
+                      enum:
+                      - OwnVM
+                      - WritesMissing
+                      - Other
                   membersOf:
                     description: 'Deprecated: use `nodeVolumes`. It has the same value.'
                     type: object
@@ -4829,6 +5692,23 @@ spec:
                           description: Number of recoveries that CCF recorded for that service.
                           type: integer
                           format: int64
+                        backup:
+                          description: The backup that the volume holds, if the volume was restored.
+                          type: object
+                          properties:
+                            name:
+                              description: Name of the backup or the VolumeSnapshot.
+                              type: string
+                            createdAt:
+                              description: Time when the backup was created.
+                              type: string
+                              format: date-time
+                            txID:
+                              description: TxID of the last transaction in the backup.
+                              type: string
+                            warning:
+                              description: Why this may be the wrong backup. Set only if spec.restore names no backup.
+                              type: string
                         shows:
                           description: Human-readable summary of what is known about the volume.
                           type: string
@@ -4906,40 +5786,60 @@ spec:
             || (has(oldSelf.spec.certificates.subjectAltNames) && n in oldSelf.spec.certificates.subjectAltNames))'
           message: 'certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as iPAddress:192.0.2.7,
             or dNSName: with one host name, such as dNSName:bank.example. An existing network can keep its current value.'
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.recoveryThreshold)
-            == has(oldSelf.spec.recoveryThreshold) && (!has(self.spec.recoveryThreshold) || self.spec.recoveryThreshold ==
-            oldSelf.spec.recoveryThreshold))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.adopted))
+            || (has(self.spec.recoveryThreshold) == has(oldSelf.spec.recoveryThreshold) && (!has(self.spec.recoveryThreshold)
+            || self.spec.recoveryThreshold == oldSelf.spec.recoveryThreshold))'
           message: recoveryThreshold cannot be changed after the service is created. Restore the previous value. To change
             the threshold, submit a set_recovery_threshold governance proposal.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.members)
-            == has(oldSelf.spec.members) && (!has(self.spec.members) || self.spec.members == oldSelf.spec.members))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.adopted))
+            || (has(self.spec.members) == has(oldSelf.spec.members) && (!has(self.spec.members) || self.spec.members == oldSelf.spec.members))'
           message: members cannot be changed after the service is created. Restore the previous list. To change the members,
             submit a set_member or remove_member governance proposal.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.constitution)
-            == has(oldSelf.spec.constitution) && (!has(self.spec.constitution) || self.spec.constitution == oldSelf.spec.constitution))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.adopted))
+            || (has(self.spec.constitution) == has(oldSelf.spec.constitution) && (!has(self.spec.constitution) || self.spec.constitution
+            == oldSelf.spec.constitution))'
           message: constitution cannot be changed after the service is created. Restore the previous value. To change the
             constitution, submit a set_constitution governance proposal.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.serviceSubjectName)
-            == has(oldSelf.spec.serviceSubjectName) && (!has(self.spec.serviceSubjectName) || self.spec.serviceSubjectName
-            == oldSelf.spec.serviceSubjectName))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.service.adoptedFrom))
+            || (has(self.spec.serviceSubjectName) == has(oldSelf.spec.serviceSubjectName) && (!has(self.spec.serviceSubjectName)
+            || self.spec.serviceSubjectName == oldSelf.spec.serviceSubjectName))'
           message: serviceSubjectName cannot be changed after the service is created. Restore the previous value.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.coseSignatures)
-            == has(oldSelf.spec.coseSignatures) && (!has(self.spec.coseSignatures) || self.spec.coseSignatures == oldSelf.spec.coseSignatures))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.service.adoptedFrom))
+            || (has(self.spec.coseSignatures) == has(oldSelf.spec.coseSignatures) && (!has(self.spec.coseSignatures) || self.spec.coseSignatures
+            == oldSelf.spec.coseSignatures))'
           message: coseSignatures cannot be changed after the service is created. Restore the previous value.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.serviceConfiguration)
-            == has(oldSelf.spec.serviceConfiguration) && (!has(self.spec.serviceConfiguration) || self.spec.serviceConfiguration
-            == oldSelf.spec.serviceConfiguration))'
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.service.adoptedFrom))
+            || (has(self.spec.serviceConfiguration) == has(oldSelf.spec.serviceConfiguration) && (!has(self.spec.serviceConfiguration)
+            || self.spec.serviceConfiguration == oldSelf.spec.serviceConfiguration))'
           message: serviceConfiguration cannot be changed after the service is created. Restore the previous values.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(self.spec.storage.accessMode)
-            == has(oldSelf.spec.storage.accessMode) && (!has(self.spec.storage.accessMode) || self.spec.storage.accessMode
-            == oldSelf.spec.storage.accessMode))'
-          message: storage.accessMode cannot be changed after the service is created. Restore the previous value.
-        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))'
-          message: storage.size cannot be decreased, because volumes cannot shrink. Use the previous size or a larger one.
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || has(oldSelf.status.adopted)
+            || has(self.spec.confidential) == has(oldSelf.spec.confidential) || (!has(self.spec.confidential) && !has(oldSelf.status.service.openedAt))'
+          message: confidential cannot be added after the service is created, or removed after it is opened, because ordinary
+            nodes would then share the ledger's secrets with confidential ones. Create a new network.
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.storage)
+            && has(oldSelf.status.storage.accessMode) && self.spec.storage.accessMode == oldSelf.status.storage.accessMode)
+            || (has(self.spec.storage.accessMode) == has(oldSelf.spec.storage.accessMode) && (!has(self.spec.storage.accessMode)
+            || self.spec.storage.accessMode == oldSelf.spec.storage.accessMode))'
+          message: storage.accessMode cannot be changed after the service is created, except to the mode that all PVCs have.
+            Restore the previous value, or use status.storage.accessMode.
+        - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))
+            || (has(oldSelf.status.storage) && !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.status.storage.minimumSize)))'
+          message: storage.size cannot be less than what the PVCs have, because volumes cannot shrink. Use at least status.storage.minimumSize.
+            If the status lacks that field, check that the operator is running.
         - rule: '!has(oldSelf.status) || !has(oldSelf.status.runAsUser) || self.spec.pods.runAsUser in [oldSelf.spec.pods.runAsUser,
             oldSelf.status.runAsUser]'
           message: pods.runAsUser cannot be changed after the service is created, because no other user can read the ledger
             files. Use the value of status.runAsUser.
+        - rule: '!has(oldSelf.status) || !has(oldSelf.status.runAsUser) || (has(self.spec.pods.userAssignment) && self.spec.pods.userAssignment
+            == ''Platform'') == (has(oldSelf.spec.pods.userAssignment) && oldSelf.spec.pods.userAssignment == ''Platform'')
+            || (!(has(self.spec.pods.userAssignment) && self.spec.pods.userAssignment == ''Platform'') && self.spec.pods.runAsUser
+            == oldSelf.status.runAsUser)'
+          message: After the service is created, pods.userAssignment can change only to Fixed, because no other user can read
+            the ledger files. Also set pods.runAsUser to the value of status.runAsUser.
+        - rule: has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) || !has(oldSelf.status.orphanedVolumes)
+            || !oldSelf.status.orphanedVolumes.volumes.exists(v, has(v.backup))
+          message: restore cannot be removed while a restored volume awaits your decision. First adopt the volume, or ignore
+            it to start an empty service.
     subresources:
       status: {}
       scale:

@@ -30,7 +30,9 @@ class Retention(ApiModel):
     with the files that only they need.
     """
 
-    keep_last: int = Field(ge=1, le=10_000, description="Number of most recent backups to keep.")
+    keep_last: int = Field(
+        ge=1, le=10_000, description="Number of newest backups to keep, by their position in the ledger."
+    )
     keep_daily: int = Field(
         default=0,
         ge=0,
@@ -51,7 +53,8 @@ class CopyOptions(ApiModel):
 
     network: NetworkName = Field(description="Name of the CCFNetwork to back up. It must be in the same namespace.")
     destination: Destination = Field(
-        description="Where to store the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."
+        description="Where to store the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and "
+        "volumeSnapshot."
     )
     verify: Verification = Field(
         default=Verification.FULL,
@@ -107,6 +110,10 @@ class BackupReason(StrEnum):
     TRYING_AGAIN = "TryingAgain"
     FAILED = "Failed"
     COPIED = "Copied"
+    ADOPTING = "Adopting"
+    ADOPTED = "Adopted"
+    GONE = "Gone"
+    NAME_TAKEN = "NameTaken"
     NOT_READ = "NotRead"
     WHOLE = "Whole"
     DAMAGED = "Damaged"
@@ -127,6 +134,33 @@ class VerificationStatus(StatusModel):
         "its previous result.",
     )
     failures: int = Field(default=0, description="Number of consecutive verifications that could not read the backup.")
+
+
+class AttemptFailure(StatusModel):
+    """The cause of a failed attempt to create a backup."""
+
+    reason: str = Field(description="Cause as one CamelCase word, such as AccessDenied. Failed means any other cause.")
+    message: str = Field(description="Human-readable explanation of the cause.")
+
+
+class AdoptionStatus(StatusModel):
+    """The state of the search for a stored copy that has this backup's name."""
+
+    recreated: bool = Field(
+        default=False,
+        description="Whether this object was recreated without its status, for example by a cluster restore tool. "
+        "Such a backup never takes a new copy.",
+    )
+    adopted_at: Moment | None = Field(
+        default=None, description="Time when the operator filled in the status from the stored copy."
+    )
+    attempts: int = Field(default=0, description="Number of searches that the operator has started.")
+    misses: int = Field(default=0, description="Number of searches since the copy was first found to be missing.")
+    pod: str | None = Field(default=None, description="Name of the pod that is currently searching.")
+    request: str | None = Field(
+        default=None, description="Value of the annotation ccf.dev/verify-request when the last search began."
+    )
+    ended_at: Moment | None = Field(default=None, description="Time when the last search finished.")
 
 
 class SnapshotSource(StatusModel):
@@ -172,12 +206,19 @@ class CCFBackupStatus(StatusModel):
         default_factory=list,
         description="Backups of the same schedule that the retention policy deleted after this backup.",
     )
+    retention_problem: str | None = Field(
+        default=None, description="Why the retention policy could not delete old backups after this backup."
+    )
     attempts: int = Field(default=0, description="Number of backup pods that the operator has requested.")
     failures: int = Field(
         default=0, description="Number of backup pods that have failed. The backup fails after 6 failures."
     )
     failed_at: Moment | None = Field(default=None, description="Time when a backup pod last failed.")
-    completed_at: Moment | None = Field(default=None, description="Time when the backup was completed.")
+    last_failure: AttemptFailure | None = Field(default=None, description="Why a backup pod last failed.")
+    completed_at: Moment | None = Field(
+        default=None,
+        description="Time when the backup was completed. For an adopted backup, the time of the stored copy.",
+    )
     verified_at: Moment | None = Field(
         default=None, description="Time when the backup was last verified, whether it was found intact or damaged."
     )
@@ -185,11 +226,19 @@ class CCFBackupStatus(StatusModel):
         default_factory=VerificationStatus,
         description="State of the verifications that run after the backup is complete.",
     )
+    adoption: AdoptionStatus | None = Field(
+        default=None, description="State of the adoption of a stored copy that this object did not create."
+    )
     snapshot_source: SnapshotSource | None = Field(
         default=None,
         description="The volume from which the VolumeSnapshot is taken. Set only if the destination is a "
         "VolumeSnapshot.",
     )
+
+    @property
+    def is_adopted(self) -> bool:
+        """Return whether the status describes a stored copy that this object did not create."""
+        return self.adoption is not None and self.adoption.adopted_at is not None
 
     def condition(self, kind: BackupCondition) -> Condition | None:
         """Return the condition of this type, or None if it is not set."""

@@ -13,6 +13,12 @@ from ccf_operator.api.references import DataKeyRef, LocalRef, ObjectName
 PREFIX_PATTERN = r"^[a-zA-Z0-9_-][a-zA-Z0-9._-]*(/[a-zA-Z0-9_-][a-zA-Z0-9._-]*)*$"
 ENDPOINT_PATTERN = r"^https?://[^\s/@]+$"
 BUCKET_PATTERN = r"^[a-z0-9][a-z0-9.-]*[a-z0-9]$"
+GCS_BUCKET_PATTERN = r"^[a-z0-9][a-z0-9._-]*[a-z0-9]$"
+GCS_ENDPOINT_PATTERN = r"^https?://[^\s/@?#]+/?$"
+CONTAINER_PATTERN = r"^[a-z0-9](-?[a-z0-9])+$"
+STORAGE_ACCOUNT_PATTERN = r"^[a-z0-9]+$"
+AZURE_ENDPOINT_PATTERN = r"^https?://[^\s/@?#]+(/[a-z0-9]+)?/?$"
+PROXY_PATTERN = r"^https?://[A-Za-z0-9._:\[\]-]+/?$"
 
 
 class ServerSideEncryption(StrEnum):
@@ -21,6 +27,13 @@ class ServerSideEncryption(StrEnum):
     AES256 = "AES256"
     KMS = "aws:kms"
     KMS_DSSE = "aws:kms:dsse"
+
+
+class AddressingStyle(StrEnum):
+    """Where the name of the bucket appears in the URL of an S3 request."""
+
+    PATH = "Path"
+    VIRTUAL_HOSTED = "VirtualHosted"
 
 
 class ObjectLockMode(StrEnum):
@@ -51,6 +64,12 @@ class CertificateSource(ApiModel):
     secret_key_ref: DataKeyRef | None = Field(default=None, description="Secret key that holds the CA certificates.")
 
 
+_CERTIFICATE_AUTHORITY = (
+    "CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly one of "
+    "configMapKeyRef and secretKeyRef."
+)
+
+
 class Bucket(ApiModel):
     """A bucket in S3-compatible object storage."""
 
@@ -74,10 +93,11 @@ class Bucket(ApiModel):
         description="ServiceAccount of the backup pod, which receives bucket credentials through workload identity. "
         "Use it instead of credentialsSecretRef.",
     )
-    certificate_authority: CertificateSource | None = Field(
+    certificate_authority: CertificateSource | None = Field(default=None, description=_CERTIFICATE_AUTHORITY)
+    addressing_style: AddressingStyle | None = Field(
         default=None,
-        description="CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly one "
-        "of configMapKeyRef and secretKeyRef.",
+        description="Where requests name the bucket. Path: after the endpoint. VirtualHosted: before the endpoint's "
+        "host name, which some providers require. Defaults to Path.",
     )
     server_side_encryption: ServerSideEncryption | None = Field(
         default=None,
@@ -95,6 +115,80 @@ class Bucket(ApiModel):
     )
 
 
+class AzureContainer(ApiModel):
+    """A container in Azure Blob Storage."""
+
+    container: Annotated[str, StringConstraints(pattern=CONTAINER_PATTERN, min_length=3, max_length=63)] = Field(
+        description="Name of the container. The container must already exist."
+    )
+    storage_account: (
+        Annotated[str, StringConstraints(pattern=STORAGE_ACCOUNT_PATTERN, min_length=3, max_length=24)] | None
+    ) = Field(
+        default=None,
+        description="Name of the storage account. Defaults to the account in the credentials Secret. Required with "
+        "serviceAccountName.",
+    )
+    endpoint: Annotated[str, StringConstraints(pattern=AZURE_ENDPOINT_PATTERN, max_length=300)] | None = Field(
+        default=None,
+        description="URL of the account's Blob service, without the container. Defaults to the endpoint in the "
+        "connection string, or else to https://<storageAccount>.blob.core.windows.net.",
+    )
+    credentials_secret_ref: LocalRef | None = Field(
+        default=None,
+        description="Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and "
+        "AZURE_STORAGE_CONNECTION_STRING and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, "
+        "and the operator never reads it. Set exactly one of credentialsSecretRef and serviceAccountName.",
+    )
+    service_account_name: ObjectName | None = Field(
+        default=None,
+        description="ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload ID. The "
+        "operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.",
+    )
+    certificate_authority: CertificateSource | None = Field(default=None, description=_CERTIFICATE_AUTHORITY)
+
+
+class GcsBucket(ApiModel):
+    """A bucket in Google Cloud Storage."""
+
+    bucket: Annotated[str, StringConstraints(pattern=GCS_BUCKET_PATTERN, min_length=3, max_length=222)] = Field(
+        description="Name of the bucket. The bucket must already exist."
+    )
+    endpoint: Annotated[str, StringConstraints(pattern=GCS_ENDPOINT_PATTERN, max_length=300)] | None = Field(
+        default=None, description="URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com."
+    )
+    credentials_secret_ref: LocalRef | None = Field(
+        default=None,
+        description="Secret with the JSON key file of a Google service account, as its only key or as "
+        "credentials.json. It is mounted into the backup pod, and the operator never reads it. Set exactly one of "
+        "credentialsSecretRef and serviceAccountName.",
+    )
+    service_account_name: ObjectName | None = Field(
+        default=None,
+        description="ServiceAccount of the backup pod, which signs in through Workload Identity Federation for GKE. "
+        "Use it instead of credentialsSecretRef.",
+    )
+    certificate_authority: CertificateSource | None = Field(default=None, description=_CERTIFICATE_AUTHORITY)
+
+
+ObjectStorage = Bucket | AzureContainer | GcsBucket
+
+
+class Proxy(ApiModel):
+    """An HTTP proxy through which backup pods reach object storage."""
+
+    url: Annotated[str, StringConstraints(pattern=PROXY_PATTERN, max_length=300)] = Field(
+        description="URL of the proxy, without a user name or password."
+    )
+    credentials_secret_ref: LocalRef | None = Field(
+        default=None, description="Secret with the keys username and password, if the proxy requires them."
+    )
+    no_proxy: Annotated[str, StringConstraints(max_length=2048)] | None = Field(
+        default=None,
+        description="Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly, as in "
+        "NO_PROXY. Cloud metadata services are always reached directly.",
+    )
+
+
 class ClaimSource(ApiModel):
     """A PVC that stores backups. Backup pods on any Kubernetes node must be able to mount it."""
 
@@ -102,15 +196,29 @@ class ClaimSource(ApiModel):
 
 
 class BackupLocation(ApiModel):
-    """A bucket or a PVC that stores backups as files."""
+    """A bucket, a container or a PVC that stores backups as files."""
 
     s3: Bucket | None = Field(default=None, description="S3-compatible bucket that stores the backups.")
+    azure: AzureContainer | None = Field(
+        default=None, description="Azure Blob Storage container that stores the backups."
+    )
+    gcs: GcsBucket | None = Field(default=None, description="Google Cloud Storage bucket that stores the backups.")
     persistent_volume_claim: ClaimSource | None = Field(default=None, description="PVC that stores the backups.")
     prefix: Annotated[str, StringConstraints(pattern=PREFIX_PATTERN, max_length=200)] | None = Field(
         default=None,
-        description="Path in the bucket or the PVC under which the backups are stored. Defaults to "
+        description="Path in the bucket, container or PVC under which the backups are stored. Defaults to "
         "<namespace>/<network>. Two networks must not share a prefix.",
     )
+    proxy: Proxy | None = Field(
+        default=None,
+        description="HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY, "
+        "if your cluster injects them into pods.",
+    )
+
+    @property
+    def object_storage(self) -> ObjectStorage | None:
+        """The bucket or container, or None if the backups are not in object storage."""
+        return self.s3 or self.azure or self.gcs
 
 
 class VolumeSnapshotDestination(ApiModel):
@@ -129,7 +237,7 @@ class VolumeSnapshotDestination(ApiModel):
 
 
 class Destination(BackupLocation):
-    """The destination of a backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
+    """The destination of a backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot."""
 
     volume_snapshot: VolumeSnapshotDestination | None = Field(
         default=None, description="Stores the backup as a VolumeSnapshot of one node's volume, named after the backup."
@@ -137,7 +245,7 @@ class Destination(BackupLocation):
 
 
 class RestoreSource(BackupLocation):
-    """The location of a backup to restore. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."""
+    """The backup to restore. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot."""
 
     volume_snapshot: LocalRef | None = Field(
         default=None, description="VolumeSnapshot of a node's volume to restore from."

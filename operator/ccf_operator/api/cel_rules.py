@@ -10,11 +10,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from ccf_operator.api import ccf_settings, pod_settings, spec
-from ccf_operator.api.backup_location import BUCKET_PATTERN, ENDPOINT_PATTERN, PREFIX_PATTERN
+from ccf_operator.api import backup_location, ccf_settings, confidential, exposure, pod_settings, spec
 from ccf_operator.api.backup_schedule import CRON_PATTERN
 from ccf_operator.api.references import DATA_KEY_PATTERN, OBJECT_NAME_PATTERN
 from ccf_operator.model.durations import DURATION_PATTERN
+from ccf_operator.model.security_policy import ANNOTATION
 
 
 @dataclass(frozen=True)
@@ -37,12 +37,26 @@ _HAS_SERVICE = "has(oldSelf.status) && has(oldSelf.status.service) && has(oldSel
 """A CEL expression that is true once the service exists. Until then, users can correct its initial settings."""
 
 
-def _immutable(*path: str, message: str) -> Rule:
-    """Return a rule that makes the optional field at this path immutable once the service exists."""
+_WAS_ADOPTED = "has(oldSelf.status.service.adoptedFrom)"
+"""True if the service comes from adopted volumes or a backup, so that the spec's initial settings never applied."""
+
+_IS_BEING_ADOPTED = "has(oldSelf.status.adopted)"
+"""True until the recovery of an adopted service completes. Governance settings are immutable again afterwards, so that
+an accepted edit is not mistaken for a change of the consortium."""
+
+_PVCS = "oldSelf.status.storage"
+_SIZE = "quantity(self.spec.storage.size)"
+
+
+def _immutable(*path: str, unless: str, message: str) -> Rule:
+    """Return a rule that makes the optional field at this path immutable once the service exists.
+
+    `unless` is a CEL expression that is true if the old value never took effect.
+    """
     *parents, field = path
     new, old = (".".join((root, "spec", *parents)) for root in ("self", "oldSelf"))
     same = f"has({new}.{field}) == has({old}.{field}) && (!has({new}.{field}) || {new}.{field} == {old}.{field})"
-    return Rule(f"!({_HAS_SERVICE}) || ({same})", message)
+    return Rule(f"!({_HAS_SERVICE}) || ({unless}) || ({same})", message)
 
 
 _OCTET = "(25[0-5]|2[0-4][0-9]|[01]?[0-9]?[0-9])"
@@ -67,6 +81,23 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
     )
 
 
+_IS_AMOUNT = Rule(
+    f"type(self) == string ? self.matches('{pod_settings.QUANTITY_PATTERN}') : self >= 0",
+    "Use a quantity such as 500m, 2 or 256Mi.",
+)
+
+
+def _request_within_limit(field: str, name: str) -> Rule:
+    """Return a rule that a resource's request does not exceed its limit. Each can be an integer or a string."""
+    paths = (f"self.requests.{field}", f"self.limits.{field}")
+    absent = " || ".join(f"!has({path})" for path in ("self.requests", "self.limits", *paths))
+    request, limit = (f"(type({path}) == string ? quantity({path}) : quantity('0').add(int({path})))" for path in paths)
+    return Rule(
+        f"{absent} || !{request}.isGreaterThan({limit})",
+        f"requests.{name} cannot exceed limits.{name}. Lower the request or raise the limit.",
+    )
+
+
 def _pem_source(kind: str) -> tuple[Rule, ...]:
     return (
         Rule(
@@ -81,33 +112,109 @@ def _pem_source(kind: str) -> tuple[Rule, ...]:
     )
 
 
-LOCATION = Rule(
-    "[has(self.s3), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given, given)",
-    "Set exactly one of s3: {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and "
-    "volumeSnapshot: {...}.",
+def _object_storage_rules(field: str) -> tuple[Rule, ...]:
+    store, authority = f"self.{field}", f"self.{field}.certificateAuthority"
+    return (
+        Rule(
+            f"!has({store}) || has({store}.credentialsSecretRef) != has({store}.serviceAccountName)",
+            f"Set exactly one of {field}.credentialsSecretRef: {{name: <Secret>}} and, for workload identity, "
+            f"{field}.serviceAccountName: <ServiceAccount>.",
+        ),
+        Rule(
+            f"!has({store}) || !has({authority}) || has({authority}.configMapKeyRef) != has({authority}.secretKeyRef)",
+            f"In {field}.certificateAuthority, set exactly one of configMapKeyRef: {{name: <ConfigMap>, key: <key>}} "
+            "and secretKeyRef: {name: <Secret>, key: <key>}.",
+        ),
+    )
+
+
+LOCATION_RULES = (
+    Rule(
+        "[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)]"
+        ".exists_one(given, given)",
+        "Set exactly one of s3: {bucket: <bucket>, ...}, azure: {container: <container>, ...}, gcs: {bucket: <bucket>, "
+        "...}, persistentVolumeClaim: {claimName: <PVC>} and volumeSnapshot: {...}.",
+    ),
+    Rule("!has(self.volumeSnapshot) || !has(self.prefix)", "prefix cannot be used with volumeSnapshot. Remove prefix."),
+    *_object_storage_rules("s3"),
+    *_object_storage_rules("azure"),
+    *_object_storage_rules("gcs"),
+    Rule(
+        "!has(self.azure) || !has(self.azure.serviceAccountName) || has(self.azure.storageAccount)",
+        "Workload identity requires the name of the storage account. Set azure.storageAccount.",
+    ),
+    Rule(
+        "!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)",
+        "proxy can be used only with s3, azure or gcs. Remove proxy.",
+    ),
 )
-"""The rule that a backup location has exactly one type."""
-LOCATION_CREDENTIALS = Rule(
-    "!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)",
-    "Set exactly one of s3.credentialsSecretRef: {name: <Secret>} and, for workload identity, "
-    "s3.serviceAccountName: <ServiceAccount>.",
-)
-LOCATION_CERTIFICATES = Rule(
-    "!has(self.s3) || !has(self.s3.certificateAuthority) || "
-    "has(self.s3.certificateAuthority.configMapKeyRef) != has(self.s3.certificateAuthority.secretKeyRef)",
-    "In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>} and "
-    "secretKeyRef: {name: <Secret>, key: <key>}.",
-)
-LOCATION_PREFIX = Rule(
-    "!has(self.volumeSnapshot) || !has(self.prefix)", "prefix cannot be used with volumeSnapshot. Remove prefix."
-)
-LOCATION_RULES = (LOCATION, LOCATION_PREFIX, LOCATION_CREDENTIALS, LOCATION_CERTIFICATES)
+"""The rules of a backup's destination and of a restore's source."""
 
 _PROFILE = Rule(
     "(self.type == 'Localhost') == has(self.localhostProfile)",
     "localhostProfile is required with type: Localhost and is not allowed with type: RuntimeDefault. It "
     "names a profile that is installed on the Kubernetes nodes.",
 )
+
+
+def _assigns_user(pods: str) -> str:
+    return f"(has({pods}.userAssignment) && {pods}.userAssignment == 'Platform')"
+
+
+def _is_load_balancer(service: str) -> str:
+    return f"(has({service}.type) && {service}.type == 'LoadBalancer')"
+
+
+_SERVICE_RULES = (
+    Rule(
+        "!has(self.annotations) || !self.annotations.exists(k, k.startsWith('ccf.dev/'))",
+        "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as "
+        "example.com/team.",
+    ),
+    Rule(
+        "!has(self.annotations) || "
+        f"self.annotations.all(k, k.lowerAscii().matches(r'{exposure.QUALIFIED_NAME_PATTERN}'))",
+        "annotations has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.', with an optional "
+        "DNS prefix, such as example.com/team.",
+    ),
+    Rule(
+        f"{_is_load_balancer('self')} || (!has(self.loadBalancerSourceRanges) && !has(self.loadBalancerClass))",
+        "loadBalancerSourceRanges and loadBalancerClass require type: LoadBalancer. Set that type, or remove them.",
+    ),
+    Rule(
+        "!has(self.externalTrafficPolicy) || (has(self.type) && self.type != 'ClusterIP')",
+        "externalTrafficPolicy requires type: NodePort or type: LoadBalancer. Set one of these types, or remove it.",
+    ),
+    Rule(
+        f"!{_is_load_balancer('self')} || !{_is_load_balancer('oldSelf')} || "
+        "(has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && "
+        "(!has(self.loadBalancerClass) || self.loadBalancerClass == oldSelf.loadBalancerClass))",
+        "Kubernetes cannot change the loadBalancerClass of a load balancer. First set type: ClusterIP, and wait until "
+        "the Service has that type.",
+    ),
+)
+
+_DENIED = "the security policy would deny the node pods"
+_NOT_WITH_CONFIDENTIAL = (
+    ("pods.runtimeClassName", "!has(self.pods.runtimeClassName)", "the platform provides the runtime"),
+    (
+        "pods.supplementalGroups",
+        "!has(self.pods.supplementalGroups) || self.pods.supplementalGroups.size() == 0",
+        _DENIED,
+    ),
+    (
+        "pods.securityContext.seccompProfile",
+        "!has(self.pods.securityContext) || !has(self.pods.securityContext.seccompProfile)",
+        _DENIED,
+    ),
+    ("pods.userAssignment: Platform", f"!{_assigns_user('self.pods')}", "the security policy names the user"),
+    (
+        f"The annotation {ANNOTATION}",
+        f"!has(self.pods.annotations) || !('{ANNOTATION}' in self.pods.annotations)",
+        "confidential.securityPolicy provides the policy",
+    ),
+)
+"""The settings that conflict with `confidential`: the name, a CEL expression that it is unused, and the reason."""
 
 
 RULES: dict[str, tuple[Rule, ...]] = {
@@ -132,39 +239,55 @@ RULES: dict[str, tuple[Rule, ...]] = {
         ),
         _immutable(
             "recoveryThreshold",
+            unless=_IS_BEING_ADOPTED,
             message="recoveryThreshold cannot be changed after the service is created. Restore the previous value. "
             "To change the threshold, submit a set_recovery_threshold governance proposal.",
         ),
         _immutable(
             "members",
+            unless=_IS_BEING_ADOPTED,
             message="members cannot be changed after the service is created. Restore the previous list. To change "
             "the members, submit a set_member or remove_member governance proposal.",
         ),
         _immutable(
             "constitution",
+            unless=_IS_BEING_ADOPTED,
             message="constitution cannot be changed after the service is created. Restore the previous value. To "
             "change the constitution, submit a set_constitution governance proposal.",
         ),
         _immutable(
             "serviceSubjectName",
+            unless=_WAS_ADOPTED,
             message="serviceSubjectName cannot be changed after the service is created. Restore the previous value.",
         ),
         _immutable(
             "coseSignatures",
+            unless=_WAS_ADOPTED,
             message="coseSignatures cannot be changed after the service is created. Restore the previous value.",
         ),
         _immutable(
             "serviceConfiguration",
+            unless=_WAS_ADOPTED,
             message="serviceConfiguration cannot be changed after the service is created. Restore the previous values.",
+        ),
+        Rule(
+            f"!({_HAS_SERVICE}) || {_IS_BEING_ADOPTED} || has(self.spec.confidential) == has(oldSelf.spec.confidential)"
+            " || (!has(self.spec.confidential) && !has(oldSelf.status.service.openedAt))",
+            "confidential cannot be added after the service is created, or removed after it is opened, because "
+            "ordinary nodes would then share the ledger's secrets with confidential ones. Create a new network.",
         ),
         _immutable(
             "storage",
             "accessMode",
-            message="storage.accessMode cannot be changed after the service is created. Restore the previous value.",
+            unless=f"has({_PVCS}) && has({_PVCS}.accessMode) && self.spec.storage.accessMode == {_PVCS}.accessMode",
+            message="storage.accessMode cannot be changed after the service is created, except to the mode that all "
+            "PVCs have. Restore the previous value, or use status.storage.accessMode.",
         ),
         Rule(
-            f"!({_HAS_SERVICE}) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size))",
-            "storage.size cannot be decreased, because volumes cannot shrink. Use the previous size or a larger one.",
+            f"!({_HAS_SERVICE}) || !{_SIZE}.isLessThan(quantity(oldSelf.spec.storage.size)) || "
+            f"(has({_PVCS}) && !{_SIZE}.isLessThan(quantity({_PVCS}.minimumSize)))",
+            "storage.size cannot be less than what the PVCs have, because volumes cannot shrink. Use at least "
+            "status.storage.minimumSize. If the status lacks that field, check that the operator is running.",
         ),
         Rule(
             "!has(oldSelf.status) || !has(oldSelf.status.runAsUser) || "
@@ -172,8 +295,28 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "pods.runAsUser cannot be changed after the service is created, because no other user can read the "
             "ledger files. Use the value of status.runAsUser.",
         ),
+        Rule(
+            "!has(oldSelf.status) || !has(oldSelf.status.runAsUser) || "
+            f"{_assigns_user('self.spec.pods')} == {_assigns_user('oldSelf.spec.pods')} || "
+            f"(!{_assigns_user('self.spec.pods')} && self.spec.pods.runAsUser == oldSelf.status.runAsUser)",
+            "After the service is created, pods.userAssignment can change only to Fixed, because no other user can "
+            "read the ledger files. Also set pods.runAsUser to the value of status.runAsUser.",
+        ),
+        Rule(
+            "has(self.spec.restore) || !has(oldSelf.spec.restore) || !has(oldSelf.status) || "
+            "!has(oldSelf.status.orphanedVolumes) || !oldSelf.status.orphanedVolumes.volumes.exists(v, has(v.backup))",
+            "restore cannot be removed while a restored volume awaits your decision. First adopt the volume, or "
+            "ignore it to start an empty service.",
+        ),
     ),
     ".spec": (
+        *(
+            Rule(
+                f"!has(self.confidential) || {allowed}",
+                f"{field} cannot be used with confidential, because {why}. Remove it.",
+            )
+            for field, allowed, why in _NOT_WITH_CONFIDENTIAL
+        ),
         Rule(
             f"self.members.exists(m, ({_HOLDS_A_SHARE}) || ({_IS_OWNER}))",
             "No member holds a recovery share, so CCF would refuse to open the service. Give at least one member an "
@@ -222,6 +365,8 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "example maxOpenSessionsSoft: 2000 and maxOpenSessionsHard: 2010.",
         ),
     ),
+    ".spec.services.client": _SERVICE_RULES,
+    ".spec.services.governance": _SERVICE_RULES,
     ".spec.storage": (
         Rule(
             "self.retention != 'KeepLineages' || "
@@ -243,7 +388,21 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as "
             "example.com/team.",
         ),
+        Rule(
+            f"!{_assigns_user('self')} || self.runAsUser == 1000",
+            "pods.runAsUser has no effect if pods.userAssignment is Platform. Remove one of them.",
+        ),
     ),
+    ".spec.pods.helperResources": (
+        _request_within_limit("cpu", "cpu"),
+        _request_within_limit("memory", "memory"),
+        _request_within_limit("ephemeral__dash__storage", "ephemeral-storage"),
+    ),
+    **{
+        f".spec.pods.helperResources.{kind}.{name}": (_IS_AMOUNT,)
+        for kind in ("requests", "limits")
+        for name in ("cpu", "memory", "ephemeral-storage")
+    },
     ".spec.pods.securityContext": (
         Rule(
             "!has(self.runAsUser) && !has(self.runAsGroup) && !has(self.fsGroup) && !has(self.runAsNonRoot)",
@@ -271,10 +430,21 @@ RULES: dict[str, tuple[Rule, ...]] = {
 """All rules of a CCFNetwork, by field path."""
 
 PATTERNS: dict[str, str] = {
-    CRON_PATTERN: "Use a cron expression with five fields, such as '0 * * * *'.",
-    PREFIX_PATTERN: "Use a path with no leading or trailing slash, such as prod/bank.",
-    ENDPOINT_PATTERN: "Use a URL without a path, such as https://s3.example:9000.",
-    BUCKET_PATTERN: "Use a bucket name that consists of lower-case letters, digits, '-' and '.'.",
+    CRON_PATTERN: "Use a cron expression with five fields, such as '0 * * * *', or a form such as @daily or @every 6h.",
+    backup_location.PREFIX_PATTERN: "Use a path with no leading or trailing slash, such as prod/bank.",
+    backup_location.ENDPOINT_PATTERN: "Use a URL without a path, such as https://s3.example:9000.",
+    backup_location.BUCKET_PATTERN: "Use a bucket name that consists of lower-case letters, digits, '-' and '.'.",
+    backup_location.GCS_BUCKET_PATTERN: "Use a bucket name that consists of lower-case letters, digits, '-', '_' and "
+    "'.', without gs://.",
+    backup_location.GCS_ENDPOINT_PATTERN: "Use a URL without a path, such as https://storage.googleapis.com.",
+    backup_location.CONTAINER_PATTERN: "Use a container name that consists of lower-case letters, digits and single "
+    "'-' characters.",
+    backup_location.STORAGE_ACCOUNT_PATTERN: "Use only the account's name, which consists of lower-case letters and "
+    "digits.",
+    backup_location.AZURE_ENDPOINT_PATTERN: "Use a URL without a container or a SAS token, such as "
+    "https://myaccount.blob.core.windows.net.",
+    backup_location.PROXY_PATTERN: "Use a URL such as http://proxy.example:3128. Put a user name and password in "
+    "proxy.credentialsSecretRef.",
     DURATION_PATTERN: "Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.",
     spec.QUANTITY_PATTERN: "Use a Kubernetes quantity, such as 10Gi.",
     ccf_settings.DATA_SIZE_PATTERN: "Use an integer with the unit B, KB, MB or GB, such as 5MB.",
@@ -286,6 +456,10 @@ PATTERNS: dict[str, str] = {
     pod_settings.SELINUX_LEVEL_PATTERN: "Use an SELinux level, such as s0:c123,c456.",
     spec.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
     spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.22 or 7.0.0-rc1.",
+    confidential.HOST_DATA_PATTERN: "Use a SHA-256 digest of 64 lower-case hexadecimal digits.",
+    spec.DNS_SUFFIX_PATTERN: "Use a lower-case DNS name without a leading or trailing dot, such as ccf.internal.",
+    exposure.IPV4_RANGE_PATTERN: "Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.",
+    exposure.QUALIFIED_NAME_PATTERN: "Use a name with an optional DNS prefix, such as example.com/internal.",
     spec.IMAGE_PATTERN: "Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.",
 }
 """The validation message for each pattern. Without these, the API server would show only the regular expression."""

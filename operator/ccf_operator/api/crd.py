@@ -69,6 +69,9 @@ PRINTER_COLUMNS: tuple[Schema, ...] = (
 INITIAL_STATUS: Schema = {"observedGeneration": -1}
 """The default status before the first reconcile. Without a status, kstatus would report the network as ready."""
 
+_UNSTORED_DEFAULTS = (("pods", "userAssignment"), ("recovery", "allowUnverifiedVolumes"))
+"""The fields that the API server must not add to a spec, because the plugin of version 0.1.0 rejects unknown fields."""
+
 _ATOMIC: Schema = {"x-kubernetes-map-type": "atomic"}
 """Makes the status atomic. Managed fields for each status field would be a third of every read and write."""
 
@@ -100,13 +103,17 @@ BACKUP_COLUMNS: tuple[Schema, ...] = (
 
 SCHEDULE_COLUMNS: tuple[Schema, ...] = (
     _column("Network", ".spec.network", "Name of the CCFNetwork to back up."),
-    _column("Schedule", ".spec.schedule", "Schedule in cron format, in UTC."),
+    _column("Schedule", ".spec.schedule", "Schedule in cron format."),
     _column(
         "Scheduled", '.status.conditions[?(@.type=="Scheduled")].status', "Whether the schedule is creating backups."
     ),
     _column("Last", ".status.lastScheduledAt", "Time since the last backup was due.", kind="date"),
     _column("Verified", ".status.verified.completedAt", "Age of the most recent verified backup.", kind="date"),
     _column("TxID", ".status.verified.txID", "Last transaction in the most recent verified backup."),
+    _column("Failing", '.status.conditions[?(@.type=="Failing")].status', "Whether the schedule is failing now."),
+    _column("Last failure", ".status.lastFailure.reason", "Cause of the last failure."),
+    _column("Failed backup", ".status.lastFailure.backup", "Name of the CCFBackup that the last failure concerns."),
+    _column("Failed", ".status.lastFailure.at", "Time since the last failure.", kind="date"),
     _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),
     _column(
         "Message",
@@ -114,6 +121,8 @@ SCHEDULE_COLUMNS: tuple[Schema, ...] = (
         "Why the schedule is not creating backups.",
         priority=1,
     ),
+    _column("Overdue", '.status.conditions[?(@.type=="Overdue")].status', "Whether a backup is missing.", priority=1),
+    _column("Time zone", ".spec.timeZone", "Time zone of the schedule. The default is UTC.", priority=1),
 )
 """The columns of `kubectl get ccfbackupschedules`."""
 
@@ -232,6 +241,15 @@ def _with_owned_keys(spec: Schema) -> Schema:
     return spec
 
 
+def _without_unstored_defaults(spec: Schema) -> Schema:
+    """Return the spec's schema without the defaults of `_UNSTORED_DEFAULTS`. The models still apply them."""
+    spec = deepcopy(spec)
+    for section, name in _UNSTORED_DEFAULTS:
+        parent = spec["properties"][section]
+        del parent["default"][name], parent["properties"][name]["default"]
+    return spec
+
+
 def definition(*, deprecated_fields: bool = True) -> Schema:
     """Return the CRD of CCFNetwork. The operator also works with a CRD that lacks the deprecated fields."""
     status = without_defaults(structural(NetworkStatus, ".status"))
@@ -247,7 +265,7 @@ def definition(*, deprecated_fields: bool = True) -> Schema:
             "disaster recovery.",
             **_object(
                 labels.KIND,
-                _with_owned_keys(structural(CCFNetworkSpec, ".spec")),
+                _without_unstored_defaults(_with_owned_keys(structural(CCFNetworkSpec, ".spec"))),
                 {**status, **_ATOMIC, "default": INITIAL_STATUS},
             ),
             "x-kubernetes-validations": [rule.to_schema() for rule in RULES[""]],

@@ -64,6 +64,8 @@ class EventReason(StrEnum):
     ROLLOUT_RESUMED = "RolloutResumed"
     ROLLOUT_STOPPED = "RolloutStopped"
     ROLLOUT_COMPLETE = "RolloutComplete"
+    REBALANCING = "Rebalancing"
+    REBALANCE_FAILED = "RebalanceFailed"
 
     # Disaster recovery.
     ENDING_NODES = "EndingNodes"
@@ -104,6 +106,9 @@ class EventReason(StrEnum):
 
     # Backups. Except for the last, these are also reasons of a CCFBackup's conditions.
     COPIED = "Copied"
+    ADOPTED = "Adopted"
+    GONE = "Gone"
+    NAME_TAKEN = "NameTaken"
     WHOLE = "Whole"
     DAMAGED = "Damaged"
     TRYING_AGAIN = "TryingAgain"
@@ -113,5 +118,11 @@ class EventReason(StrEnum):
     STORE_FULL = "StoreFull"
     ACCESS_DENIED = "AccessDenied"
     NO_BUCKET = "NoBucket"
+    WRONG_REGION = "WrongRegion"
+    WRONG_ADDRESSING_STYLE = "WrongAddressingStyle"
+    CLOCK_SKEW = "ClockSkew"
+    OBJECT_ARCHIVED = "ObjectArchived"
+    REQUEST_REJECTED = "RequestRejected"
     NO_PROGRESS = "NoProgress"
+    OTHER_BRANCH = "OtherBranch"
     VERIFICATION_FAILED = "VerificationFailed"

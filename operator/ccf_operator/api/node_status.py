@@ -8,6 +8,7 @@ from typing import Any
 from pydantic import Field, model_validator
 
 from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.model import names
 from ccf_operator.model.node_command import Command as Command
 
 
@@ -137,7 +138,7 @@ class Ended(StatusModel):
     disk_kept: bool = Field(
         default=False,
         description="Whether the Kubernetes node was still running, with the same boot ID, after the process "
-        "terminated. If so, everything that the process wrote is on the disk.",
+        "terminated. If so, everything that the process wrote is on the disk. Always false with `ownVM`.",
     )
     out_of_memory: bool = Field(
         default=False, description="Whether the container was killed because it exceeded its memory limit."
@@ -166,10 +167,28 @@ class Machine(StatusModel):
     """The Kubernetes node that a pod was scheduled on."""
 
     name: str = Field(description="Name of the Kubernetes node.")
+    zone: str | None = Field(default=None, description="Zone of the Kubernetes node. Absent if it is unknown.")
     uid: Internal[str | None] = Field(default=None, description="UID of the Kubernetes node.")
     boot_id: Internal[str | None] = Field(
         default=None, description="Boot ID of the Kubernetes node while the pod ran on it."
     )
+
+
+class Placement(StatusModel):
+    """How the operator guides the scheduler, so that the nodes are spread after a new node has joined."""
+
+    uncounted: list[str] = Field(
+        default_factory=list, description="Nodes that will leave, and that the pod's spread constraints do not count."
+    )
+    zones: list[str] = Field(default_factory=list, description="Zones that the pod prefers.")
+    fallback_zones: list[str] = Field(default_factory=list, description="Zones that it prefers if those are full.")
+    full_zones: list[str] = Field(
+        default_factory=list, description="Zones in which the previous pod for this place could not be scheduled."
+    )
+    tentative: bool = Field(
+        default=False, description="Whether the operator accepts a worse place if the pod is not scheduled soon."
+    )
+    failed: bool = Field(default=False, description="Whether the node was stopped for that reason.")
 
 
 class Silence(StatusModel):
@@ -192,6 +211,13 @@ class StageProgress(StatusModel):
     done: int = Field(description="Number of bytes read so far.")
     total: int = Field(description="Total number of bytes to read, as far as known.")
     at: Moment = Field(description="Time when the operator last saw progress.")
+
+
+class Staging(StatusModel):
+    """The pod that prepares a node's volume before the node's own pod is created."""
+
+    pod_uid: str | None = Field(default=None, description="UID of the staging pod. Set after the pod is created.")
+    report: str | None = Field(default=None, description="Report of the staging pod. Set after it has succeeded.")
 
 
 class LedgerHistory(StatusModel):
@@ -279,8 +305,40 @@ class Unhealthy(StatusModel):
     lag: int = Field(default=0, description="Number of committed transactions that the node lacked at that time.")
 
 
+class NodePlatform(OpenEnum):
+    """The platform that a node names in its attestation report."""
+
+    VIRTUAL = "Virtual"
+    SEV_SNP = "SEV-SNP"
+    OTHER = "Other"
+
+
+class WriteCheckResult(OpenEnum):
+    """Whether a pod outside a node's runtime found the node's ledger on the volume."""
+
+    PENDING = "Pending"
+    FOUND = "Found"
+    MISSING = "Missing"
+    UNCHECKED = "Unchecked"
+    OTHER = "Other"
+
+
+class WriteCheck(StatusModel):
+    """The check that a node's writes reach its volume. Some container runtimes give the pod only a copy of it."""
+
+    result: WriteCheckResult = Field(
+        description="Found: the transaction is on the volume. Missing: it is not. Unchecked: the check could not run."
+    )
+    at: Moment = Field(description="Time of the result.")
+    runtime_class: str = Field(description="RuntimeClass of the node's pod.")
+    tx_id: RecordedTxID | None = Field(
+        default=None, description="Transaction to look for. The node wrote it and reported it as committed."
+    )
+    message: str | None = Field(default=None, description="Why the result is Missing or Unchecked.")
+
+
 class NodeRecord(StatusModel):
-    """The record of one CCF node. Each node has exactly one pod, one process and one CCF node ID."""
+    """The record of one CCF node. Each node has one pod at a time, one process and one CCF node ID."""
 
     name: str = Field(description="Name of the node. Its pod and its ConfigMap have the same name.")
     volume: str = Field(description="Name of the PVC that holds the node's ledger.")
@@ -304,6 +362,21 @@ class NodeRecord(StatusModel):
         description="Port on which this node accepts join requests and serves snapshots. It is fixed when the node is "
         "planned. Absent if a previous operator release planned the node without this port.",
     )
+    dns_suffix: str | None = Field(
+        default=None,
+        description="Value of `spec.dnsSuffix` when the node was planned. If absent, the node publishes its name in "
+        "cluster DNS.",
+    )
+    awaits_dns: bool | None = Field(
+        default=None,
+        alias="awaitsDNS",
+        description="True for a joining node until its name under `dnsSuffix` resolves. Do not trust it before then.",
+    )
+    own_vm: bool | None = Field(
+        default=None,
+        alias="ownVM",
+        description="True if the pod has its own VM. Any termination can then lose the node's last writes.",
+    )
     closed_endpoints: list[str] | None = Field(
         default=None,
         description="Paths that the node rejects on the client port. They are fixed when the node is planned. Absent "
@@ -317,6 +390,16 @@ class NodeRecord(StatusModel):
     )
     pod_uid: Internal[str | None] = Field(
         default=None, description="UID of the node's pod. Set after the pod is created."
+    )
+    staging: Internal[Staging | None] = Field(
+        default=None,
+        description="Set if a staging pod prepares the volume instead of an init container. It is fixed when the node "
+        "is planned. Until the node's own pod exists, the other fields describe the staging pod.",
+    )
+    placement: Internal[Placement | None] = Field(
+        default=None,
+        description="Guidance for the scheduler. It is fixed when a joining node is planned. Absent if the operator "
+        "could not list the Kubernetes nodes.",
     )
     machine: Machine | None = Field(default=None, description="The Kubernetes node that the pod was scheduled on.")
     started_at: Moment | None = Field(
@@ -334,6 +417,11 @@ class NodeRecord(StatusModel):
         "first responds.",
     )
     ccf_version: str | None = Field(default=None, description="CCF version that the node reports.")
+    platform: NodePlatform | None = Field(
+        default=None,
+        description="Platform that the node names in its attestation report. The operator does not verify the "
+        "report. Virtual protects nothing. Absent until the node has joined and reported it.",
+    )
     image_version: Internal[str | None] = Field(
         default=None,
         description="CCF version of the image when the node was planned. The node's configuration is written for this "
@@ -391,6 +479,11 @@ class NodeRecord(StatusModel):
         description="Image of the `ccf` container. It is fixed when the node is planned. Absent if a previous "
         "operator release planned the node.",
     )
+    host_data: str | None = Field(
+        default=None,
+        description="SHA-256 digest of the security policy that the operator gave the node's pod. It is not read from "
+        "the node's attestation report.",
+    )
     entrypoint: Internal[list[str]] = Field(
         default_factory=list,
         description="Command of the `ccf` container, without the arguments that the operator adds. It is fixed when "
@@ -425,6 +518,9 @@ class NodeRecord(StatusModel):
         description="Set while the node's volume may lack the ledger before its snapshot. Until the backfill has "
         "copied that ledger, the node receives no client traffic and its volume cannot be used for recovery.",
     )
+    write_check: WriteCheck | None = Field(
+        default=None, description="Whether the node's writes reach its volume. Set only if its pod has a RuntimeClass."
+    )
     started_from: Internal[str | None] = Field(
         default=None,
         description="For the first node of a service, a digest of the spec and the files that it started from. If the "
@@ -447,3 +543,13 @@ class NodeRecord(StatusModel):
     def serves_complete_ledger(self) -> bool:
         """Return whether the node is serving and its volume needs no backfill."""
         return self.serving and self.backfill is None
+
+    @property
+    def pod_name(self) -> str:
+        """Return the name of the node's current pod, which may be its staging pod."""
+        return self.name if self.staging is None or self.has_own_pod else names.staging_pod(self.name)
+
+    @property
+    def has_own_pod(self) -> bool:
+        """Return whether `pod_uid` is that of the pod that runs CCF, and not that of a staging pod."""
+        return self.pod_uid is not None and (self.staging is None or self.pod_uid != self.staging.pod_uid)

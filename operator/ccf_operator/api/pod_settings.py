@@ -22,6 +22,13 @@ The API server writes the default into each spec, so changing it would replace t
 SELINUX_LEVEL_PATTERN = r"^s[0-9]+(:c[0-9]+([,.]c[0-9]+)*)?$"
 
 
+class UserAssignment(StrEnum):
+    """Whether the spec or the platform chooses the user ID of the pods."""
+
+    FIXED = "Fixed"
+    PLATFORM = "Platform"
+
+
 class Spread(StrEnum):
     """Whether spreading the nodes is a scheduling requirement or only a preference."""
 
@@ -132,6 +139,34 @@ MetadataValue = Annotated[str, StringConstraints(max_length=4096)]
 LabelValue = Annotated[str, StringConstraints(max_length=63)]
 
 
+QUANTITY_PATTERN = r"^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$"
+
+_Quantity = Annotated[int, Field(ge=0)] | Annotated[str, StringConstraints(pattern=QUANTITY_PATTERN)]
+_QUANTITY_SCHEMA: dict[str, Any] = {"maxLength": 32}
+
+
+class ResourceAmounts(ApiModel):
+    """Amounts of the resources that a helper pod uses."""
+
+    cpu: _Quantity | None = Field(default=None, description="CPU, such as `250m`.", json_schema_extra=_QUANTITY_SCHEMA)
+    memory: _Quantity | None = Field(
+        default=None, description="Memory, such as `256Mi`.", json_schema_extra=_QUANTITY_SCHEMA
+    )
+    ephemeral_storage: _Quantity | None = Field(
+        default=None,
+        alias="ephemeral-storage",
+        description="Local disk space, such as `1Gi`.",
+        json_schema_extra=_QUANTITY_SCHEMA,
+    )
+
+
+class HelperResources(ApiModel):
+    """Resource requests and limits of helper pods."""
+
+    requests: ResourceAmounts | None = Field(default=None, description="Resources to reserve.")
+    limits: ResourceAmounts | None = Field(default=None, description="Maximum resources that a helper pod can use.")
+
+
 class Pods(ApiModel):
     """Settings of the pods that run the CCF nodes."""
 
@@ -143,8 +178,16 @@ class Pods(ApiModel):
         "joining nodes.",
         json_schema_extra=_resources_schema,
     )
+    helper_resources: HelperResources | None = Field(
+        default=None,
+        description="Resource requests and limits of the helper pods, which probe images and which verify, copy, back "
+        "up and restore ledgers. For each value that you omit, the operator chooses one that fits the namespace's "
+        "LimitRanges. A change replaces no node.",
+    )
     node_selector: dict[str, str] = Field(
-        default_factory=dict, description="Labels that a Kubernetes node must have to run the pods."
+        default_factory=dict,
+        description="Labels that a Kubernetes node must have to run the pods. With `confidential`, they apply only to "
+        "the node pods, and are merged into the default `virtualization: virtualnode2`.",
     )
     tolerations: list[dict[str, Any]] = Field(
         default_factory=list,
@@ -152,9 +195,13 @@ class Pods(ApiModel):
         description="Tolerations of the pods, in addition to those that the operator adds.",
         json_schema_extra=_tolerations_schema,
     )
-    priority_class_name: ObjectName | None = Field(default=None, description="PriorityClass of the pods.")
+    priority_class_name: ObjectName | None = Field(
+        default=None, description="PriorityClass of the node pods and the helper pods."
+    )
     service_account_name: ObjectName | None = Field(
-        default=None, description="ServiceAccount of the pods. Its token is never mounted."
+        default=None,
+        description="ServiceAccount of the node pods and the helper pods. Its token is never mounted. The "
+        "ServiceAccount of a backup location takes precedence.",
     )
     run_as_user: int = Field(
         default=1000,
@@ -162,6 +209,12 @@ class Pods(ApiModel):
         le=2_147_483_647,
         description="User ID and group ID that CCF runs as. It cannot be root. It cannot be changed after the service "
         "is created, because only this user can read the ledger files.",
+    )
+    user_assignment: UserAssignment = Field(
+        default=UserAssignment.FIXED,
+        description="Source of the pods' user ID. Fixed (the default): the pods run as runAsUser. Platform: the pods "
+        "set no runAsUser, runAsGroup or fsGroup, and the cluster must assign the same IDs to all of them, as "
+        "OpenShift does. After the service is created, you can change only from Platform to Fixed.",
     )
     se_linux_options: SELinuxOptions | None = Field(
         default=None,
@@ -182,8 +235,9 @@ class Pods(ApiModel):
     )
     runtime_class_name: ObjectName | None = Field(
         default=None,
-        description="RuntimeClass of the node pods. Confidential runtimes are not supported. Kata Containers with "
-        "`shared_fs=none` may never write to the volume, which would lose the ledger.",
+        description="RuntimeClass of the node pods. Some runtimes, such as Kata Containers with `shared_fs=none`, "
+        "never write to the volume. The operator therefore checks each node's volume from a pod without this class. "
+        "If the ledger is missing, it does not ask the members to open the service, and it stops a rollout.",
     )
     supplemental_groups: list[Annotated[int, Field(ge=1, le=2_147_483_647)]] = Field(
         default_factory=list,
@@ -204,7 +258,8 @@ class Pods(ApiModel):
     )
     host_spread: Spread = Field(
         default=Spread.REQUIRED,
-        description="Whether running each CCF node on a different Kubernetes node is required or only preferred.",
+        description="Whether running each CCF node on a different Kubernetes node is required or only preferred. "
+        "With `confidential`, it is always only preferred.",
     )
     zone_spread: Spread = Field(
         default=Spread.PREFERRED,

@@ -58,6 +58,9 @@ class Reason(StrEnum):
     NOTHING_RECOVERED = "NothingRecovered"
     APPROVAL_REQUIRED = "ApprovalRequired"
     MAY_HAVE_OPENED = "MayHaveOpened"
+    CHECKING_NODES = "CheckingNodes"
+    PLATFORM_MISMATCH = "PlatformMismatch"
+    LEDGER_NOT_ON_VOLUME = "LedgerNotOnVolume"
     DELETED = "Deleted"
 
 
@@ -83,3 +86,7 @@ class MemberReason(StrEnum):
     NOT_A_MEMBER = "NotAMember"
     RECOVERY_MEMBER = "RecoveryMember"
     REFUSED = "Refused"
+
+
+DOUBTING_REASONS = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
+"""While a recovery attempt has one of these reasons, the old service may be running, so members must not act."""

@@ -4,8 +4,21 @@ from __future__ import annotations
 
 from pydantic import Field
 
-from ccf_operator.api.base import Internal, Moment, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
 from ccf_operator.api.node_status import StageProgress
+
+
+class RestoredBackup(StatusModel):
+    """A backup that was restored to a volume. A field is absent if a previous operator release did not record it."""
+
+    name: str | None = Field(default=None, description="Name of the backup or the VolumeSnapshot.")
+    created_at: Moment | None = Field(default=None, description="Time when the backup was created.")
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="TxID of the last transaction in the backup."
+    )
+    warning: str | None = Field(
+        default=None, description="Why this may be the wrong backup. Set only if spec.restore names no backup."
+    )
 
 
 class OrphanedVolume(StatusModel):
@@ -18,6 +31,9 @@ class OrphanedVolume(StatusModel):
     )
     recovery_count: int | None = Field(
         default=None, description="Number of recoveries that CCF recorded for that service."
+    )
+    backup: RestoredBackup | None = Field(
+        default=None, description="The backup that the volume holds, if the volume was restored."
     )
     shows: str = Field(default="", description="Human-readable summary of what is known about the volume.")
     reading_since: Moment | None = Field(
@@ -47,6 +63,14 @@ class OrphanedVolumes(StatusModel):
     )
 
 
+class WriteRisk(OpenEnum):
+    """Why a node's writes may never have left its pod."""
+
+    OWN_VM = "OwnVM"
+    WRITES_MISSING = "WritesMissing"
+    OTHER = "Other"
+
+
 class Adopted(StatusModel):
     """A previous network that an administrator adopted. This record is removed when its service is open again."""
 
@@ -58,6 +82,12 @@ class Adopted(StatusModel):
     node_volumes: dict[str, str] = Field(
         default_factory=dict, description="PVC name for each CCF node ID of the adopted network."
     )
+    backups: dict[str, RestoredBackup] | None = Field(
+        default=None, description="The backup on each adopted volume that was restored, by PVC name."
+    )
+    restore_digest: Internal[str | None] = Field(
+        default=None, description="Digest of spec.restore at the time of the adoption."
+    )
     possible_loss: list[str] = Field(
         default_factory=list,
         description="Services that were opened after the adopted one and whose ledgers are not on any volume. Each "
@@ -66,6 +96,9 @@ class Adopted(StatusModel):
     disks_kept: Internal[list[str]] = Field(
         default_factory=list,
         description="CCF node IDs of the nodes whose writes are all known to have reached their volumes.",
+    )
+    write_risks: Internal[dict[str, WriteRisk] | None] = Field(
+        default=None, description="Why a node's writes may never have left its pod, by CCF node ID."
     )
 
 

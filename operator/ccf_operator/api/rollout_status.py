@@ -38,6 +38,7 @@ class Revision(StatusModel):
         default_factory=list,
         description="Command of the `ccf` container, without the arguments that the operator adds.",
     )
+    host_data: str | None = Field(default=None, description="Digest of the security policy, if there is one.")
     digest: Internal[str | None] = Field(
         default=None,
         description="Digest of the spec fields whose change causes nodes to be replaced. Absent if a previous "
@@ -89,6 +90,7 @@ class Fallback(StatusModel):
         default_factory=list,
         description="Command of the `ccf` container, without the arguments that the operator adds.",
     )
+    host_data: str | None = Field(default=None, description="Digest of the security policy, if there is one.")
     settings: Internal[str | None] = Field(
         default=None,
         description="Settings from `currentRevision`. They are used after a rollout fails, or if the fallback image "
@@ -115,8 +117,8 @@ class Fallback(StatusModel):
 
     @property
     def made_of(self) -> Revision:
-        """Return the fallback's image and command as a revision."""
-        return Revision(image=self.image, command=self.command)
+        """Return the fallback's image, command and security policy as a revision."""
+        return Revision(image=self.image, command=self.command, host_data=self.host_data)
 
 
 class RolloutFailure(StatusModel):

@@ -31,9 +31,12 @@ from ccf_operator.api.ccf_settings import (
     ServiceConfiguration,
     Snapshots,
 )
-from ccf_operator.api.pod_settings import Pods
+from ccf_operator.api.confidential import VIRTUAL_NODE_SELECTOR, VIRTUAL_NODE_TOLERATION, Confidential
+from ccf_operator.api.exposure import NetworkPolicy, Services
+from ccf_operator.api.pod_settings import Pods, Spread
 from ccf_operator.api.references import DataKey, LocalRef, ObjectName
 from ccf_operator.model.durations import Duration
+from ccf_operator.model.names import MAX_DNS_SUFFIX
 
 QUANTITY_PATTERN = r"^[0-9]+(\.[0-9]+)?(m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei)?$"
 ALTERNATIVE_NAME_PATTERN = r"^(dNSName|iPAddress):[^\s:][^\s]*$"
@@ -41,6 +44,7 @@ SUBJECT_NAME_PATTERN = r"^CN=[^\r\n]+$"
 MEMBER_NAME_PATTERN = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"
 IMAGE_PATTERN = r"^\S+$"
 VARIABLE_NAME_PATTERN = r"^[-._a-zA-Z][-._a-zA-Z0-9]*$"
+DNS_SUFFIX_PATTERN = r"^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z]([-a-z0-9]{0,61}[a-z0-9])?$"
 CCF_VERSION_PATTERN = r"^[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}(-(dev|rc)[0-9]{1,4})?$"
 
 Quantity = Annotated[str, StringConstraints(pattern=QUANTITY_PATTERN, max_length=32)]
@@ -159,7 +163,8 @@ class Storage(ApiModel):
     size: Quantity = Field(
         default="10Gi",
         description="Size of each node's PVC. If you increase it, the operator expands existing PVCs whose "
-        "StorageClass allows expansion. You cannot decrease it after the service is created.",
+        "StorageClass allows expansion. After the service is created, you can decrease it only as far as "
+        "`status.storage.minimumSize`.",
     )
     storage_class_name: ObjectName | None = Field(
         default=None,
@@ -168,7 +173,8 @@ class Storage(ApiModel):
     )
     access_mode: AccessMode = Field(
         default=AccessMode.READ_WRITE_ONCE,
-        description="Access mode of the PVCs. It cannot be changed after the service is created. ReadWriteOncePod "
+        description="Access mode of the PVCs. After the service is created, you can change it only to the mode that "
+        "all PVCs have. ReadWriteOncePod "
         "guarantees that only one pod mounts a volume, if the storage driver supports it. It has these costs: ledgers "
         "are not verified while their nodes run, nodes do not start from snapshots, each joining node copies the "
         "entire ledger, no files are deleted, and backups must be VolumeSnapshots.",
@@ -251,7 +257,12 @@ class Recovery(ApiModel):
         default=False,
         description="If true, the operator assumes that everything a CCF node wrote reached its volume, even if the "
         "Kubernetes node crashed. CCF does not sync its ledger to disk, so enable this only if your storage keeps all "
-        "writes after a power failure.",
+        "writes after a power failure. It does not apply to nodes that ran with `spec.confidential`.",
+    )
+    allow_unverified_volumes: bool = Field(
+        default=False,
+        description="If true, the opening of a service and a rollout continue even if the operator has not found the "
+        "ledger of a node with a RuntimeClass on its volume. You can then lose the ledger.",
     )
     snapshot_before: SnapshotBefore | None = Field(
         default=None,
@@ -263,10 +274,13 @@ class Restore(ApiModel):
     """A backup to restore. The operator copies it to a volume, and you approve the loss of all later transactions."""
 
     source: RestoreSource = Field(
-        description="Location of the backup. Set exactly one of s3, persistentVolumeClaim and volumeSnapshot."
+        description="Location of the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and "
+        "volumeSnapshot."
     )
     backup: ObjectName | None = Field(
-        default=None, description="Name of the backup to restore. Defaults to the most recent backup."
+        default=None,
+        description="Name of the backup to restore. Defaults to the backup that reaches furthest in the ledger. "
+        "Required if the location has several branches or an unreadable manifest.",
     )
 
 
@@ -285,8 +299,8 @@ class Certificates(ApiModel):
         default_factory=list,
         max_length=32,
         description="Additional subject alternative names for the node certificates, for example those of a load "
-        "balancer or an ingress. Use the form `dNSName:<name>` or `iPAddress:<address>`. The names of the node and of "
-        "the Service are always included.",
+        "balancer or a Gateway. Use the form `dNSName:<name>` or `iPAddress:<address>`. The names of the node and of "
+        "the Services are always included. A change applies only to new nodes.",
     )
     service_validity_days: int = Field(
         default=365, ge=1, le=365, description="Initial validity period of the service certificate, in days."
@@ -336,6 +350,13 @@ class Evictions(StrEnum):
     """A node can be evicted only after another node has replaced it."""
 
 
+class Rebalance(StrEnum):
+    """When the operator replaces healthy nodes to improve their placement."""
+
+    AUTOMATIC = "Automatic"
+    MANUAL = "Manual"
+
+
 class Rollout(ApiModel):
     """Settings of rollouts, which replace nodes that no longer match the spec."""
 
@@ -365,37 +386,22 @@ class Rollout(ApiModel):
         default=Evictions.ONE_AT_A_TIME,
         description="When the PodDisruptionBudget allows a CCF node to be evicted. OneAtATime: one node can be "
         "evicted while all nodes are healthy, because some upgrade tools do not start if no disruption is allowed. "
-        "After the operator detects a drain, it blocks evictions until it has replaced the affected node. This mode "
-        "allows no early eviction in a network of one or two nodes. AfterReplacement: a node can be evicted only "
-        "after it is replaced. In both modes, one node can be evicted if no replacement is possible.",
+        "After the operator detects a drain, it blocks evictions until it has replaced the affected node. "
+        "AfterReplacement: a node can be evicted only after it is replaced. In both modes, one node can be evicted if "
+        "no replacement is possible. No eviction may cost the quorum, so a network of one or two nodes allows none.",
     )
-
-
-def _peers_schema(schema: dict[str, Any]) -> None:
-    schema["items"] = {
-        "type": "object",
-        "description": "A NetworkPolicy peer. Set either ipBlock, or one or both selectors.",
-        "properties": {
-            "podSelector": {"type": "object", "description": "Selects pods by label. If empty, it selects all pods."},
-            "namespaceSelector": {
-                "type": "object",
-                "description": "Selects namespaces by label. If absent, it selects the network's namespace. If "
-                "empty, it selects all namespaces.",
-            },
-            "ipBlock": {"type": "object", "description": "Selects external IP ranges with `cidr` and `except`."},
-        },
-    }
-
-
-class NetworkPolicy(ApiModel):
-    """Settings of the NetworkPolicy that the operator creates if the chart value `networkPolicies.enabled` is true."""
-
-    clients: list[dict[str, Any]] | None = Field(
+    # These fields must have no default in the CRD. The API server would add it to existing networks.
+    rebalance: Rebalance | None = Field(
         default=None,
-        max_length=64,
-        description="Peers that can connect to the client interface. If absent, all sources can connect. If empty, "
-        "only your own NetworkPolicies can allow clients.",
-        json_schema_extra=_peers_schema,
+        description="When the operator replaces nodes so that the network survives the loss of a Kubernetes node or "
+        "a zone. Automatic: whenever that becomes possible. Manual: only if `rebalanceRequestedAt` changes. If absent, "
+        "it is Automatic, except for a network that an operator release without rebalancing created. "
+        "The Cluster Autoscaler may move nodes only with Automatic.",
+    )
+    rebalance_requested_at: Annotated[str, StringConstraints(max_length=64)] | None = Field(
+        default=None,
+        description="Change this value to rebalance the nodes once, or to retry after rebalancing failed. By "
+        "convention, it is a timestamp.",
     )
 
 
@@ -476,7 +482,8 @@ class CCFNetworkSpec(ApiModel):
     restore: Restore | None = Field(
         default=None,
         description="Backup from which to restore a new network. You must approve the loss of all transactions after "
-        "the backup. This field has no effect on a network that has already started.",
+        "the backup. If you change this field before you adopt the restored volume, the operator restores again. It "
+        "has no effect on a network that has already started.",
     )
     certificates: Certificates = Field(
         default_factory=Certificates,
@@ -511,10 +518,21 @@ class CCFNetworkSpec(ApiModel):
         description="Limits of the interface that clients and members use. They do not apply to the separate "
         "interfaces for joining nodes and for the operator.",
     )
+    services: Services | None = Field(
+        default=None,
+        description="Settings of the Services for clients and for members. Changing them replaces no node. List their "
+        "external DNS names and IP addresses in `certificates.subjectAltNames`.",
+    )
     network_policy: NetworkPolicy = Field(
         default_factory=NetworkPolicy,
         description="Settings of the NetworkPolicy that restricts access to the nodes. It exists only if the chart "
         "value `networkPolicies.enabled` is true.",
+    )
+    dns_suffix: Annotated[str, StringConstraints(pattern=DNS_SUFFIX_PATTERN, max_length=MAX_DNS_SUFFIX)] | None = Field(
+        default=None,
+        description="DNS zone for nodes that cannot use cluster DNS. Each node publishes the name "
+        "`<node>.<network>-nodes.<namespace>.<dnsSuffix>`, and the operator annotates the headless Service so that "
+        "external-dns creates the records. The nodes and the operator must resolve them. Changing it starts a rollout.",
     )
     service_subject_name: Annotated[str, StringConstraints(pattern=SUBJECT_NAME_PATTERN, max_length=256)] | None = (
         Field(
@@ -541,6 +559,11 @@ class CCFNetworkSpec(ApiModel):
         default_factory=Attestation,
         description="Settings for attestation on AMD SEV-SNP. Paths are in the container and can contain environment "
         "variables.",
+    )
+    confidential: Confidential | None = Field(
+        default=None,
+        description="If set, the nodes run on AMD SEV-SNP in pods that contain only the CCF container. This has not "
+        "been tested on confidential hardware.",
     )
     jwt: Jwt = Field(default_factory=Jwt, description="Settings for issuers of JSON Web Tokens.")
     worker_threads: int | None = Field(
@@ -598,3 +621,32 @@ class CCFNetworkSpec(ApiModel):
     log_format: LogFormat = Field(
         default=LogFormat.TEXT, description="Log format of the CCF nodes: plain text, or one JSON object per line."
     )
+
+    @property
+    def is_confidential(self) -> bool:
+        """Return whether the nodes run in attested pods, which contain no code from the operator."""
+        return self.confidential is not None
+
+    @property
+    def host_data(self) -> str | None:
+        """Return the digest of the security policy. The observer fills it in if the user has not set it."""
+        return self.confidential.security_policy.host_data if self.confidential is not None else None
+
+    @property
+    def node_pods(self) -> Pods:
+        """Return `pods` with the node selector and the toleration that only attested pods get."""
+        if not self.is_confidential:
+            return self.pods
+        selector = {**VIRTUAL_NODE_SELECTOR, **self.pods.node_selector}
+        tolerations = [dict(VIRTUAL_NODE_TOLERATION), *self.pods.tolerations]
+        return self.pods.model_copy(update={"node_selector": selector, "tolerations": tolerations})
+
+    @model_validator(mode="after")
+    def _share_virtual_nodes(self) -> Self:
+        """Let CCF nodes share a virtual node, because each pod gets its own VM.
+
+        The API server writes the default of `hostSpread` into each spec, so it cannot be told from a user's choice.
+        """
+        if self.is_confidential:
+            self.pods = self.pods.model_copy(update={"host_spread": Spread.PREFERRED})
+        return self

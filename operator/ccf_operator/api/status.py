@@ -28,6 +28,7 @@ from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
+from ccf_operator.api.placement_status import PlacementStatus
 from ccf_operator.api.required_action import RequiredAction
 from ccf_operator.api.restore_status import Adopted, OrphanedVolumes, Outdated
 from ccf_operator.api.rollout_status import CurrentRevision, Fallback, RolloutStatus
@@ -37,7 +38,7 @@ from ccf_operator.api.service_status import (
     QuorumStatus,
     ServiceStatus,
 )
-from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
+from ccf_operator.api.volume_status import StorageStatus, UnusedClaims, VolumeRecord
 
 
 class Phase(StrEnum):
@@ -193,8 +194,8 @@ class NetworkStatus(StatusModel):
         default_factory=list,
         description="Conditions of the network: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, "
         "GovernanceRequired, ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, "
-        "VersionOutdated, Progressing, Reconciling and Stalled. OperatorMemberUsable is present only if the spec "
-        "configures an operator member.",
+        "VersionOutdated, FailureTolerant, SevSnpReported, Progressing, Reconciling and Stalled. OperatorMemberUsable "
+        "is present only if the spec configures an operator member.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["type"]},
     )
     obstacles: list[Obstacle] = Field(
@@ -231,6 +232,11 @@ class NetworkStatus(StatusModel):
         default=None,
         description="Proposals, votes and recovery shares of the members. Set only while the members need to act.",
     )
+    opening_hold: str | None = Field(
+        default=None,
+        description="Reason why the members must not open the new or recovered service yet, such as PlatformMismatch. "
+        "While it is set, `kubectl ccf` refuses to open the service and to submit recovery shares.",
+    )
     high_water_mark: HighWaterMark | None = Field(
         default=None, description="Highest committed TxID that the operator has seen."
     )
@@ -254,6 +260,9 @@ class NetworkStatus(StatusModel):
         default_factory=list,
         description="The volumes of the network.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]},
+    )
+    storage: StorageStatus | None = Field(
+        default=None, description="Size and access mode of the bound PVCs, which limit changes of `spec.storage`."
     )
     images: list[ImageRecord] = Field(
         default_factory=list,
@@ -286,6 +295,15 @@ class NetworkStatus(StatusModel):
     )
     rollout: RolloutStatus | None = Field(
         default=None, description="The current or most recent rollout. A rollout replaces nodes one at a time."
+    )
+    placement: PlacementStatus = Field(
+        default_factory=PlacementStatus,
+        description="The failures that the network survives with its current placement, and the state of rebalancing.",
+    )
+    host_data: str | None = Field(
+        default=None,
+        description="SHA-256 digest of the security policy that the spec requests. The members must allow this host "
+        "data before nodes with the policy can join. Set only with `spec.confidential`.",
     )
     current_revision: CurrentRevision | None = Field(
         default=None, description="The last revision that all nodes ran. A failed or aborted rollout returns to it."

@@ -114,6 +114,16 @@ class StagedDiskSpace(StatusModel):
     )
 
 
+class StorageStatus(StatusModel):
+    """What the bound PVCs have. The API server checks changes of `spec.storage` against these values."""
+
+    minimum_size: str = Field(
+        description="Smallest size to which you can lower `spec.storage.size`. It is the size of the smallest volume "
+        "that a node uses."
+    )
+    access_mode: str | None = Field(default=None, description="Access mode of the PVCs. Absent if they differ.")
+
+
 class UnusedClaims(StatusModel):
     """The PVCs that hold no ledger and are no longer used."""
 

@@ -10,18 +10,31 @@ import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields
 from datetime import UTC, date, datetime
+from enum import StrEnum
 from typing import Any
 
 AUTHORITIES = "certificate-authorities.pem"
 """The file with additional CA certificates for the bucket's endpoint. It is in the directory of the credentials."""
+PROXY_USERNAME, PROXY_PASSWORD = "proxy-username", "proxy-password"
+"""The files with the credentials for the proxy, in the same directory."""
+
+
+class Provider(StrEnum):
+    """The API of an object store."""
+
+    S3 = "s3"
+    AZURE = "azure"
+    GCS = "gcs"
 
 
 @dataclass(frozen=True)
 class Location:
     """The location of backups: a `prefix` in a bucket, or on a volume that the pod mounts if `bucket` is None.
 
-    `endpoint` is a URL, or None for AWS S3. The encryption and Object Lock fields use S3's values and are sent with
-    each upload.
+    For Azure, `bucket` is the container. `endpoint` is a URL, or None for the provider's public service. The encryption
+    and Object Lock fields use S3's values and are sent with each upload. `workload_identity` is true if the user chose
+    a ServiceAccount instead of a Secret. `proxy` is a URL without credentials. `virtual_hosted` puts the name of an S3
+    bucket in the host name.
     """
 
     prefix: str
@@ -32,6 +45,15 @@ class Location:
     sse_kms_key_id: str | None = None
     object_lock_mode: str | None = None
     object_lock_days: int = 0
+    provider: Provider = Provider.S3
+    storage_account: str | None = None
+    workload_identity: bool = False
+    proxy: str | None = None
+    no_proxy: str | None = None
+    virtual_hosted: bool = False
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "provider", Provider(self.provider))  # JSON holds it as text.
 
 
 @dataclass(frozen=True)
@@ -58,7 +80,8 @@ class CopyOrder:
     """An order to back up the ledger that a node writes to `generation`.
 
     If `verify` is true, the pod verifies the copy. If `base` is the digest of an earlier manifest, it verifies only the
-    data that is new since that backup. `retention` comes from the schedule, if there is one.
+    data that is new since that backup. `retention` comes from the schedule, if there is one. For retention, `intact`
+    and `damaged` name the schedule's backups that were last verified with that result.
 
     `progress_deadline` is the number of seconds that the pod can make no progress. `awaited_seqno` is a transaction
     whose ledger file is about to be closed, and the pod waits a limited time for that. `versions` holds the CCF
@@ -81,28 +104,30 @@ class CopyOrder:
     progress_deadline: float = 600.0
     awaited_seqno: int | None = None
     versions: Mapping[str, Any] | None = None
+    intact: tuple[str, ...] = ()
+    damaged: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
 class VerifyOrder:
-    """An order to verify a backup.
+    """An order to verify a backup, or to look it up.
 
     If `location` is None, the backup is a VolumeSnapshot. The pod then mounts a volume that was created from that
-    snapshot, and verifies the ledger of `generation` on it.
+    snapshot, and verifies the ledger of `generation` on it. If `generation` is None, the pod finds it by a scan.
     """
 
     location: Location | None
     backup: str
-    generation: int = 0
+    generation: int | None = 0
     progress_deadline: float = 600.0
 
 
 @dataclass(frozen=True)
 class RestoreOrder:
-    """An order to restore a backup to a network's volume. If `backup` is None, the pod restores the newest backup.
+    """An order to restore a backup to a network's volume. If `backup` is None, the pod restores the furthest one.
 
     If `location` is None, the volume was created from a VolumeSnapshot, and the pod only reads it. `progress_deadline`
-    has the same meaning as in CopyOrder.
+    has the same meaning as in CopyOrder. `digest` identifies the `spec.restore` that the order comes from.
     """
 
     location: Location | None
@@ -112,6 +137,7 @@ class RestoreOrder:
     network_uid: str
     volume: str
     progress_deadline: float = 600.0
+    digest: str | None = None
 
 
 def dump_order(order: CopyOrder | VerifyOrder | RestoreOrder) -> str:
@@ -123,7 +149,8 @@ def copy_order(text: str) -> CopyOrder:
     """Parse a CopyOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
     found = _read(text, CopyOrder)
     retention = Retention(**found["retention"]) if found.get("retention") else None
-    return CopyOrder(**{**found, "location": Location(**found["location"]), "retention": retention})
+    names = {key: tuple(found.get(key, ())) for key in ("intact", "damaged")}
+    return CopyOrder(**{**found, **names, "location": Location(**found["location"]), "retention": retention})
 
 
 def verify_order(text: str) -> VerifyOrder:

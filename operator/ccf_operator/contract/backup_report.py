@@ -7,25 +7,33 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
 from enum import StrEnum
+from typing import Any
 
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.model.txid import TxID
 
-_LIMIT = 400
+_LIMIT = 700
 MAX_REMOVED = 20
 """The maximum number of deleted backups in one report, because a termination message is limited to 4096 bytes."""
 
 
 class Failure(StrEnum):
-    """A storage failure or a timeout that prevented a backup. It becomes the reason of the backup's condition."""
+    """A storage problem or a timeout that prevented a backup. It becomes the reason of the backup's condition."""
 
     STORE_UNREACHABLE = "StoreUnreachable"
     STORE_FAILING = "StoreFailing"
     STORE_FULL = "StoreFull"
     ACCESS_DENIED = "AccessDenied"
     NO_BUCKET = "NoBucket"
+    WRONG_REGION = "WrongRegion"
+    WRONG_ADDRESSING_STYLE = "WrongAddressingStyle"
+    CLOCK_SKEW = "ClockSkew"
+    OBJECT_ARCHIVED = "ObjectArchived"
+    REQUEST_REJECTED = "RequestRejected"
     NO_PROGRESS = "NoProgress"
+    OTHER_BRANCH = "OtherBranch"
 
 
 @dataclass(frozen=True)
@@ -38,6 +46,9 @@ class BackupReport:
 
     `verified` is whether the copy was found intact, or None if no copy was verified. `bytes` is the total size of the
     backup, and `sent_bytes` is the part that was uploaded. `removed` lists the backups that retention deleted.
+    `retention_failed` is whether retention could not finish. In that case, `problem` gives the cause.
+
+    `existing` describes a stored backup that has the requested name, but that another CCFBackup object created.
     """
 
     tx_id: TxID | None = None
@@ -52,23 +63,51 @@ class BackupReport:
     failure: Failure | None = None
     damage: str | None = None
     removed: tuple[str, ...] = ()
+    retention_failed: bool = False
+    existing: ExistingBackup | None = None
+
+
+@dataclass(frozen=True)
+class ExistingBackup:
+    """A stored backup according to its manifest: its content, its creation time and the network that it comes from."""
+
+    content: BackupReport
+    created_at: datetime
+    network: str
+    namespace: str
+    network_uid: str
 
 
 def dump_report(report: BackupReport) -> str:
     """Return the report as JSON, shortened to fit in a termination message."""
+    return json.dumps(_to_fields(report), separators=(",", ":"))
+
+
+def _to_fields(report: BackupReport) -> dict[str, Any]:
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
     tx_id = str(report.tx_id) if report.tx_id is not None else None
-    return json.dumps(
-        {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MAX_REMOVED]}, separators=(",", ":")
-    )
+    fields = {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MAX_REMOVED]}
+    if (existing := report.existing) is not None:
+        fields["existing"] |= {"content": _to_fields(existing.content), "created_at": existing.created_at.isoformat()}
+    return fields
 
 
 def parse_report(text: str) -> BackupReport | None:
     """Parse a report that `dump_report` wrote. Return None for any other text."""
     try:
-        found = load_report(text)
-        failure = Failure(found["failure"]) if found.get("failure") else None
-        tx_id = TxID.parse(found["tx_id"]) if found.get("tx_id") else None
-        return BackupReport(**{**found, "tx_id": tx_id, "failure": failure, "removed": tuple(found["removed"])})
+        return _from_fields(load_report(text))
     except UNREADABLE:
         return None
+
+
+def _from_fields(found: Any) -> BackupReport:
+    parsed: dict[str, Any] = {
+        "tx_id": TxID.parse(found["tx_id"]) if found.get("tx_id") else None,
+        "failure": Failure(found["failure"]) if found.get("failure") else None,
+        "removed": tuple(found["removed"]),
+    }
+    if (existing := found.get("existing")) is not None:
+        content, created_at = _from_fields(existing["content"]), datetime.fromisoformat(existing["created_at"])
+        fields: dict[str, Any] = {**existing, "content": content, "created_at": created_at.astimezone(UTC)}
+        parsed["existing"] = ExistingBackup(**fields)
+    return BackupReport(**{**found, **parsed})

@@ -48,6 +48,8 @@ CONFIG = "/config"
 
 CONFIG_FILE = "config.json"
 STAGE_FILE = "stage.json"
+POLICY_FILE = "policy.rego"
+"""The key of a saved security policy, which has its own ConfigMap."""
 NODE_DATA_FILE = "node_data.json"
 SERVICE_DATA_FILE = "service_data.json"
 SERVICE_CERTIFICATE_FILE = "service_cert.pem"

@@ -7,14 +7,17 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, dataclass, field
+from itertools import accumulate
 from typing import Any
 
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 
 _MAX_PROBLEMS = 4
-_MAX_TEXT = 480
+MAX_TEXT = 480
 """The maximum total length of the reported problems, in characters. It is divided equally among them."""
+MAX_RESTORE_TEXT = 3600
+"""The same limit for a restore that failed. Its report has nothing else, and can list the backups to choose from."""
 
 
 @dataclass(frozen=True)
@@ -48,11 +51,17 @@ class ScanReport:
         return {"annotation": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
 
 
-def dump_report(report: ScanReport) -> str:
+def dump_report(report: ScanReport, max_text: int = MAX_TEXT) -> str:
     """Return the report as JSON, shortened to fit in a termination message."""
     reported = report.problems[:_MAX_PROBLEMS]
-    problems = [problem[: _MAX_TEXT // len(reported)] for problem in reported]
+    problems = [_shortened(problem, max_text // len(reported)) for problem in reported]
     return json.dumps({**report.to_json(), "problems": problems}, separators=(",", ":"))
+
+
+def _shortened(text: str, length: int) -> str:
+    """Return the start of `text` that takes at most `length` characters in JSON, where some characters are escaped."""
+    sizes = accumulate(len(json.dumps(one)) - 2 for one in text[:length])
+    return text[: sum(size <= length for size in sizes)]
 
 
 def parse_report(text: str) -> ScanReport | None:

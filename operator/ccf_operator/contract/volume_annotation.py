@@ -10,6 +10,7 @@ from __future__ import annotations
 from pydantic import Field
 
 from ccf_operator.api.base import RecordedTxID, StatusModel
+from ccf_operator.api.restore_status import RestoredBackup, WriteRisk
 from ccf_operator.api.service_status import Configuration, LedgerVersions
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.stored_formats import PVC_ANNOTATION
@@ -50,6 +51,9 @@ class VolumeAnnotation(StatusModel):
         description="Whether that node terminated while its Kubernetes node kept running. If so, all of its writes "
         "are on the volume.",
     )
+    write_risk: WriteRisk | None = Field(
+        default=None, description="Why the writes of that node may never have left its pod."
+    )
     final: bool = Field(
         default=False,
         description="Whether the annotation describes the final state of the volume. This is the case if it was "
@@ -61,6 +65,10 @@ class VolumeAnnotation(StatusModel):
     high_water_mark: RecordedTxID | None = Field(default=None, description="A TxID that is known to be committed.")
     versions: LedgerVersions | None = Field(
         default=None, description="CCF versions that are known to have written to the ledger."
+    )
+    backup: RestoredBackup | None = Field(default=None, description="The backup from which the ledger was restored.")
+    restore_digest: str | None = Field(
+        default=None, description="Digest of the `spec.restore` for which the backup was restored."
     )
 
 

@@ -10,6 +10,7 @@ import hashlib
 import re
 from collections.abc import Mapping
 from datetime import datetime
+from functools import lru_cache
 
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
@@ -44,6 +45,7 @@ def der_expires_at(der: bytes) -> datetime:
     return _load_der(der).not_valid_after_utc
 
 
+@lru_cache(maxsize=16)  # every poll verifies the same few certificates
 def endorsed_by(der: bytes, service_pem: str) -> bool:
     """Return whether the key of the service certificate (PEM) signed a node certificate (DER).
 

@@ -29,12 +29,20 @@ NETWORK_UID = f"{GROUP}/network-uid"
 NODE = f"{GROUP}/node"
 VOLUME = f"{GROUP}/volume"
 TRAFFIC = f"{GROUP}/traffic"
+GOVERNANCE = f"{GROUP}/governance"
+"""Label on the pods that the Service for members selects (see `domain.governance.endpoint`)."""
 TRUSTED = f"{GROUP}/trusted"
 ROLE = f"{GROUP}/role"
 GENERATION = f"{GROUP}/generation"
 COMMAND = f"{GROUP}/command"
 BACKFILL = f"{GROUP}/backfill"
 """Label on a node's pod while its volume may lack the ledger before its snapshot. A status rebuild reads it."""
+STAGING = f"{GROUP}/staging"
+"""Label on a staging pod, which otherwise has the labels of its node."""
+DNS_SUFFIX = f"{GROUP}/dns-suffix"
+"""Annotation on a node's pod with the suffix of its published name. A status rebuild reads it."""
+OWN_VM = f"{GROUP}/own-vm"
+"""Annotation on a node's pod that has its own VM. A status rebuild reads it."""
 BACKUP_UID = f"{GROUP}/backup-uid"
 """Label with the UID of a CCFBackup, on the pods that create or verify it and on its VolumeSnapshot."""
 BACKUP = f"{GROUP}/backup"
@@ -43,12 +51,19 @@ AWAITED_SEQNO = f"{GROUP}/awaited-seqno"
 """Label on a pod that creates a backup. The pod waits until the ledger chunk with this seqno is closed."""
 VERIFY_REQUEST = f"{GROUP}/verify-request"
 """Annotation that users set on a CCFBackup. Each new value triggers another verification."""
+STARTED_AS = f"{GROUP}/started-as"
+"""Annotation on a CCFBackup with its own name, once it has started. It is empty on a new backup from a schedule."""
 
 JOIN_TARGET = f"{GROUP}/join-target"
 """Annotation on a joiner's pod with the node that it joins through. The target is fixed for the pod's lifetime."""
 
+STAGE_REPORT = f"{GROUP}/stage-report"
+"""Annotation on a node's pod with the report of its staging pod. It is used only if the status has lost the report."""
+
 APPLIED_DIGEST = f"{GROUP}/applied-digest"
 """Annotation on an applied object with the digest of its manifest."""
+HOST_DATA = f"{GROUP}/host-data"
+"""The annotation of a saved security policy. Its value is the digest of the policy."""
 SPEC_DIGEST = f"{GROUP}/spec-digest"
 """Annotation on a pod or a node's ConfigMap with the digest of its inputs (see `domain.spec_digests`)."""
 
@@ -67,6 +82,19 @@ CREATED_FOR = f"{GROUP}/created-for"
 
 VOLUME_ANNOTATION = f"{GROUP}/recovery"
 """Annotation on a PVC with the data needed to recover from that volume alone (see `contract.volume_annotation`)."""
+
+ZONE = "topology.kubernetes.io/zone"
+HOSTNAME = "kubernetes.io/hostname"
+"""`ZONE` and `HOSTNAME` are the standard topology labels of Kubernetes nodes."""
+
+SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+"""Annotation on a pod that lets the Cluster Autoscaler remove its Kubernetes node (see `domain.rollout.autoscaler`)."""
+
+MANAGES_SAFE_TO_EVICT = f"{GROUP}/manages-safe-to-evict"
+"""Annotation on a node's pod whose `SAFE_TO_EVICT` was set by the operator and not by a user."""
+
+SCHEDULING_GATE = f"{GROUP}/recorded"
+"""Scheduling gate that keeps a pod without an init container from running until the status records its UID."""
 
 POD_FINALIZER = f"{GROUP}/evidence"
 NETWORK_FINALIZER = f"{GROUP}/network"
@@ -92,7 +120,7 @@ class Role(StrEnum):
     COPIER = "copier"
     """Copies the ledger from a node's volume to the backup destination."""
     VERIFIER = "verifier"
-    """Verifies a backup."""
+    """Verifies a backup, or looks up its manifest."""
 
 
 SCANNERS = frozenset({Role.SCANNER.value, "explorer"})
@@ -127,7 +155,7 @@ def claim_labels(network: NetworkRef, volume: str) -> dict[str, str]:
 
 
 def node_labels(network: NetworkRef, node: str, volume: str, generation: int, command: str) -> dict[str, str]:
-    """Return the labels of a node's pod that never change. The role, traffic and trusted labels are set separately."""
+    """Return the labels of a node's pod that never change. Labels that follow its state are set separately."""
     return {**network_labels(network), NODE: node, VOLUME: volume, GENERATION: str(generation), COMMAND: command}
 
 

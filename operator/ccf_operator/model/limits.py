@@ -70,6 +70,21 @@ KEY_FILE = Limit(
     4 * MIB,
     "The bundle of all public certificate authorities is about 250 KiB. Keys and signatures are a few KiB.",
 )
+ATTESTATION_POLICY = Limit(
+    "an attestation policy",
+    256 * KIB,
+    "A policy lists digests, at about 100 bytes each.",
+)
+AGENT_POLICY = Limit(
+    "a member agent's policy",
+    256 * KIB,
+    "The file contains an attestation policy and a few settings.",
+)
+AGENT_STATE = Limit(
+    "a member agent's state",
+    32 * MIB,
+    "The state contains the service's members, which are part of a node's answer about governance.",
+)
 NODE_ANSWER = Limit(
     "a node's answer",
     4 * MIB,

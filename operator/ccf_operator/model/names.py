@@ -27,6 +27,10 @@ HISTORY_PORT = 8083
 
 UID_CHARACTERS = 5
 
+_STAGING_SUFFIX = "-stage"
+MAX_DNS_SUFFIX = 80
+"""The longest DNS suffix. With the longest network name and namespace, a node's name then fits in 253 characters."""
+
 
 @dataclass(frozen=True)
 class NetworkRef:
@@ -48,8 +52,8 @@ def volume_name(network: str, uid: str, counter: int) -> str:
 
 
 def node_counter(name: str, network: str, uid: str) -> int | None:
-    """Return the counter in a node's name, or None if the name does not belong to a node of this network."""
-    return _counter(name, f"{network}-{uid[:UID_CHARACTERS]}-")
+    """Return the counter in the name of a node or its staging pod, or None if this network has no such name."""
+    return _counter(node_of_pod(name), f"{network}-{uid[:UID_CHARACTERS]}-")
 
 
 def volume_counter(name: str, network: str, uid: str) -> int | None:
@@ -62,6 +66,16 @@ def _counter(name: str, prefix: str) -> int | None:
     if not name.startswith(prefix) or not digits.isascii() or not digits.isdigit():
         return None
     return int(digits)
+
+
+def staging_pod(node: str) -> str:
+    """Return the name of the pod that prepares the volume of a node without an init container."""
+    return f"{node}{_STAGING_SUFFIX}"
+
+
+def node_of_pod(pod: str) -> str:
+    """Return the name of the node that a node's own pod or its staging pod belongs to."""
+    return pod.removesuffix(_STAGING_SUFFIX)
 
 
 def volume_scanner(network: str, claim_uid: str) -> str:
@@ -98,6 +112,16 @@ def scrubber(node: str) -> str:
     return f"{node}-scrub"
 
 
+def write_checker(node: str) -> str:
+    """Return the name of the scrubber that only checks that a node's writes reach its volume."""
+    return f"{node}-check"
+
+
+def is_write_checker(name: str) -> bool:
+    """Return whether `write_checker` produced this name of a scrubber."""
+    return name.endswith("-check")
+
+
 def spare_scrubber(volume: str, generation: int) -> str:
     """Return the name of the pod that verifies the ledger up to this generation on a volume without a node."""
     return f"{volume}-gen-{generation}-scrub"
@@ -123,6 +147,11 @@ def client_service(network: str) -> str:
     return network
 
 
+def governance_service(network: str) -> str:
+    """Return the name of the Service that members use."""
+    return f"{network}-governance"
+
+
 def nodes_service(network: str) -> str:
     """Return the name of the headless Service through which the nodes find each other."""
     return f"{network}-nodes"
@@ -131,6 +160,11 @@ def nodes_service(network: str) -> str:
 def identity_config_map(network: str) -> str:
     """Return the name of the ConfigMap with the service certificates, which clients mount."""
     return f"{network}-service-identity"
+
+
+def policy_copy(network: str, uid: str, host_data: str) -> str:
+    """Return the name of the ConfigMap in which the operator keeps the security policy with this digest."""
+    return f"{network}-policy-{uid[:UID_CHARACTERS]}-{host_data[:16]}"
 
 
 def trusted_budget(network: str) -> str:
@@ -148,13 +182,18 @@ def network_policy(network: str) -> str:
     return f"{network}-access"
 
 
-def host(node: str, network: str, namespace: str, cluster_domain: str) -> str:
-    """Return the published DNS name of a node."""
-    return f"{node}.{nodes_service(network)}.{namespace}.svc.{cluster_domain}"
+def nodes_domain(network: str, namespace: str, suffix: str) -> str:
+    """Return the DNS domain of a network's nodes. It is unique, so networks can share a suffix."""
+    return f"{nodes_service(network)}.{namespace}.{suffix}"
+
+
+def host(node: str, network: str, namespace: str, cluster_domain: str, suffix: str | None = None) -> str:
+    """Return the DNS name of a node under `suffix`, or in cluster DNS if there is no suffix."""
+    return f"{node}.{nodes_domain(network, namespace, suffix or f'svc.{cluster_domain}')}"
 
 
 def address(node: str, network: str, namespace: str, cluster_domain: str, port: int) -> str:
-    """Return the published `host:port` address for a port of a node."""
+    """Return the `host:port` address in cluster DNS for a port of a node."""
     return f"{host(node, network, namespace, cluster_domain)}:{port}"
 
 
@@ -171,6 +210,11 @@ def copier(backup_uid: str, attempt: int) -> str:
 def verifier(backup_uid: str, attempt: int) -> str:
     """Return the name of the pod that verifies a backup."""
     return f"verify-{copier(backup_uid, attempt)}"
+
+
+def finder(backup_uid: str, attempt: int) -> str:
+    """Return the name of the pod that looks up the stored copy of a backup."""
+    return f"find-{copier(backup_uid, attempt)}"
 
 
 def restored_volume(network: str, uid: str) -> str:

@@ -1,10 +1,11 @@
-"""Parses Kubernetes storage quantities such as `10Gi`, and formats sizes for messages."""
+"""Parses Kubernetes quantities such as `10Gi`, and formats sizes for messages."""
 
 from __future__ import annotations
 
 import math
 import re
 from decimal import Decimal
+from fractions import Fraction
 
 _UNITS = {
     "": Decimal(1),
@@ -21,6 +22,18 @@ def to_bytes(quantity: str) -> int | None:
     if found is None or found[2] not in _UNITS:
         return None
     return math.ceil(Decimal(found[1]) * _UNITS[found[2]])
+
+
+_ANY_QUANTITY = re.compile(r"\+?([0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE]([-+]?[0-9]{1,2})|([a-zA-Z]*))")
+_ALL_UNITS = {**_UNITS, "u": Decimal("1e-6"), "n": Decimal("1e-9")}
+
+
+def parse_quantity(quantity: int | str) -> Fraction | None:
+    """Return the exact value of any quantity, such as `250m` or `1e9`, or None if it is invalid or negative."""
+    found = _ANY_QUANTITY.fullmatch(str(quantity))
+    if found is None or (unit := _ALL_UNITS.get(found[3] or "")) is None:
+        return None
+    return Fraction(Decimal(f"{found[1]}e{found[2] or 0}")) * Fraction(unit)
 
 
 def readable_size(size: int) -> str:

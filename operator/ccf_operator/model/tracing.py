@@ -44,8 +44,10 @@ def configure(endpoint: str) -> TracerProvider:
     from opentelemetry.sdk.trace import TracerProvider
     from opentelemetry.sdk.trace.export import BatchSpanProcessor
 
+    from ccf_operator.model.collector_session import collector_session
+
     provider = TracerProvider(resource=Resource.create({"service.name": "ccf-operator"}))
-    exporter = OTLPSpanExporter(endpoint=f"{endpoint.rstrip('/')}/v1/traces")
+    exporter = OTLPSpanExporter(endpoint=f"{endpoint.rstrip('/')}/v1/traces", session=collector_session())
     provider.add_span_processor(BatchSpanProcessor(exporter))
     _tracer = provider.get_tracer("ccf_operator")
     return provider

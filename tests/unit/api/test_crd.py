@@ -71,8 +71,8 @@ def test_every_text_and_list_that_a_rule_reads_is_bounded(definition: Callable[[
         for path, field in _fields(_schema(definition)["properties"]["spec"])
         if "x-kubernetes-validations" in field
         and (
-            (field["type"] == "string" and "maxLength" not in field)
-            or (field["type"] == "array" and "maxItems" not in field)
+            (field.get("type", "string") == "string" and "maxLength" not in field)  # int-or-string has no type.
+            or (field.get("type") == "array" and "maxItems" not in field)
         )
     ]
     assert unbounded == []

@@ -32,7 +32,7 @@ EARLIER_NAMES = {
 """Fields in them that are called otherwise by now."""
 
 
-ADDED = {"outOfMemory", "neverRan"}
+ADDED = {"outOfMemory", "neverRan", "placement"}
 """Fields that were not known then."""
 
 

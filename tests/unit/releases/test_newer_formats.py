@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.backup import __main__ as backup_program
-from ccf_operator.backup.restoring import read_restored_snapshot, restore
+from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
 from ccf_operator.backup.verification import verify_volume
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.offline_signing import load
@@ -134,10 +134,10 @@ def newer_backup(tmp_path: Path) -> Path:
     return directory
 
 
-@pytest.mark.parametrize("name", ["newer", None])
-def test_a_restore_neither_reads_nor_skips_a_newer_backup(newer_backup, tmp_path, name) -> None:
+@pytest.mark.parametrize(("name", "error"), [("newer", NewerFormat), (None, NotRestored)])
+def test_a_restore_neither_reads_nor_skips_a_newer_backup(newer_backup, tmp_path, name, error) -> None:
     (target := tmp_path / "target").mkdir()
-    with pytest.raises(NewerFormat, match=r"version 2\b.*version 1\b"):
+    with pytest.raises(error, match=r"version 2\b.*version 1\b"):
         restore(target, wanted(name), store_in(newer_backup), silent)
     assert fingerprints(target) == {}
 

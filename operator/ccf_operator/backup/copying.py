@@ -6,21 +6,32 @@ CCF stores the ledger in files called chunks. It appends to the last, open chunk
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from ccf_operator.api.service_status import LedgerVersions
+from ccf_operator.backup.catalog import Catalog, Position, furthest_first
+from ccf_operator.backup.catalog_messages import copy_warnings, other_branch_refusal
+from ccf_operator.backup.catalog_reading import read_catalog
+from ccf_operator.backup.finding import describe_existing
 from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
-from ccf_operator.backup.manifest import BadManifest, Manifest, StoredFile, digest_end, digest_manifest
-from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject, StoreFailed
+from ccf_operator.backup.manifest import (
+    Manifest,
+    StoredFile,
+    digest_end,
+    digest_manifest,
+    distinct_services,
+)
+from ccf_operator.backup.object_store import MANIFESTS, BackupStore, Corrupted, StoredObject
 from ccf_operator.backup.parallel import map_in_parallel
-from ccf_operator.backup.retention import GRACE, expired, unreferenced
+from ccf_operator.backup.pruning import apply_retention
+from ccf_operator.backup.repairs import Repairs
+from ccf_operator.backup.retention import GRACE
 from ccf_operator.backup.verification import (
     BackupDamaged,
-    Fetch,
     describe_backup,
     fetch_from_store,
     read_back,
@@ -31,9 +42,9 @@ from ccf_operator.ccf.ledger.files import chain
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
+from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.contract.backup_order import CopyOrder
-from ccf_operator.contract.backup_report import MAX_REMOVED, BackupReport
-from ccf_operator.model.stored_formats import NewerFormat
+from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
 from ccf_operator.stage.reading import Reading
@@ -48,11 +59,11 @@ The operator member proposes a snapshot to close the chunk, and other members ma
 
 
 class _NotCopied(Exception):
-    """The ledger on the volume cannot be backed up, or the uploaded copy is damaged."""
+    """The ledger on the volume cannot be backed up to this destination, or the uploaded copy is damaged."""
 
-    def __init__(self, why: str, damage: str | None = None) -> None:
+    def __init__(self, why: str, damage: str | None = None, failure: Failure | None = None) -> None:
         super().__init__(why)
-        self.damage = damage
+        self.damage, self.failure = damage, failure
 
 
 def copy_ledger(
@@ -68,46 +79,56 @@ def copy_ledger(
     `scratch` is an empty directory with space for a few chunks. If an earlier pod already completed this backup, it is
     not created again. Raises StoreFailed or OSError, and raises Corrupted if a file changes while it is read.
     """
-    manifests, unreadable = _manifests(store)
-    manifest = next((one for one in manifests if one.backup == order.backup), None)
-    if isinstance(newer := unreadable.get(order.backup), NewerFormat):
-        return BackupReport(problem=f"Choose another name. A backup with this name exists in a newer format: {newer}")
-    if order.backup in unreadable or (manifest is not None and manifest.backup_uid != order.backup_uid):
+    catalog = read_catalog(store)
+    for one in catalog.skipped:
+        say("skipped", key=one.key, problem=one.problem, why=one.message)
+    manifest = catalog.find(order.backup)
+    unreadable = next((one for one in catalog.skipped if one.key == f"{MANIFESTS}/{order.backup}.json"), None)
+    if unreadable is not None and unreadable.problem is Problem.READ_FAILED:
+        return BackupReport(
+            problem=unreadable.message, failure=Failure(unreadable.failure) if unreadable.failure else None
+        )
+    if unreadable is not None and unreadable.problem is Problem.NEWER_FORMAT:
+        why = f"Choose another name. A backup with this name exists in a newer format: {unreadable.message}"
+        return BackupReport(problem=why)
+    if unreadable is not None or (manifest is not None and manifest.backup_uid != order.backup_uid):
         return BackupReport(
             problem=(
                 f"The destination already has a different backup named {order.backup}. Choose another name or another "
                 "destination."
-            )
+            ),
+            existing=describe_existing(manifest) if manifest is not None else None,
         )
     sent, problem = 0, None
     if manifest is not None:
         problem = verify(fetch_from_store(store), manifest, scratch, say) if order.verify else None
     else:
         try:
-            manifest, sent = _make_backup(volume, order, store, manifests, scratch, say, clock)
+            manifest, sent = _make_backup(volume, order, store, catalog, scratch, say, clock)
+            _require_stored(store, manifest)
         except _NotCopied as error:
-            return BackupReport(problem=str(error), damage=error.damage)
+            return BackupReport(problem=str(error), damage=error.damage, failure=error.failure)
         store.add_manifest(manifest)
-        manifests.append(manifest)
+        catalog = replace(catalog, backups=(*catalog.backups, manifest))
         say("copied", backup=manifest.backup, upTo=str(manifest.tx_id), sent=sent)
     verified = problem is None if order.verify else None
     report = replace(describe_backup(manifest), sent_bytes=sent, verified=verified, problem=problem)
     if problem is not None:
         return report  # Keep the older backups, because this one may be damaged.
-    try:
-        for name in _apply_retention(order, store, manifest, manifests, unreadable, clock(), say):
-            report = replace(report, removed=(*report.removed, name))
-    except (StoreFailed, BadManifest, NewerFormat) as error:  # The new backup is still complete.
-        say("could not apply retention", why=str(error))
-        return replace(report, problem=f"The retention policy could not delete old backups: {error}")
-    return report
+    pruned = apply_retention(order, store, catalog, manifest, say)
+    if pruned.problem is not None:
+        say("could not apply retention", why=pruned.problem)
+    warnings = " ".join(filter(None, (pruned.problem, *copy_warnings(catalog, manifest))))
+    return replace(
+        report, removed=tuple(pruned.removed), problem=warnings or None, retention_failed=pruned.problem is not None
+    )
 
 
 def _make_backup(
     volume: Path,
     order: CopyOrder,
     store: BackupStore,
-    others: Sequence[Manifest],
+    catalog: Catalog,
     scratch: Path,
     say: Say,
     clock: Callable[[], datetime],
@@ -116,8 +137,8 @@ def _make_backup(
     check_volume(volume)
     _await_closed_chunk(volume, order, say)
     lineage, stored, now = _committed_ledger(volume, order.generation), store.files(), clock()
-    newest_first = sorted(others, key=lambda one: one.created_at, reverse=True)
-    trusted = next((one for one in newest_first if order.base and digest_manifest(one) == order.base), None)
+    others = furthest_first(catalog.backups)
+    trusted = next((one for one in others if order.base and digest_manifest(one) == order.base), None)
     base = find_base(trusted, chain(lineage.committed), stored, now)
     if base.chunks:
         survey = survey_with_progress(lineage, say, _ThrottledReading(store), base.verified)
@@ -128,15 +149,20 @@ def _make_backup(
     if survey.last_signed is None or not survey.opened:
         raise _NotCopied("No committed ledger file shows that the service was opened.")
     lineage = replace(lineage, committed=tuple(chain(lineage.committed)))
+    services = distinct_services((*base.services, *service_chain(lineage.committed[len(base.chunks) :])))
+    _require_same_branch(catalog, Position.at(services, survey.last_signed.seqno), order)
     manifest, sent = _send(volume, order, store, lineage, survey, _KnownFiles.of(stored, others, base, now), clock, say)
-    if not order.verify:
-        return manifest, sent
-    fetch = _repairing_fetch(volume, order.generation, store, say)
-    # For files in both listings, use the entry from before the upload. If a file of the base backup was rewritten since
-    # then, the next backup sees the difference and verifies it again.
-    listed = store.files() | stored
-    with suppress(BackupDamaged):
-        return with_checkpoint(manifest, read_back(fetch, manifest, base, scratch, say), base, listed), sent
+    repairs = Repairs(volume, order.generation, store, say)
+    with suppress(BackupDamaged, Corrupted):
+        if not order.verify:
+            repairs.replace_archived(manifest.files, stored)
+            return manifest, sent + repairs.sent_bytes
+        repairs.replace_archived([*base.chunks, *(one for one in manifest.snapshots if one in base.snapshots)], stored)
+        # For files in both listings, use the entry from before the upload. If a file of the base backup was rewritten
+        # since then, the next backup sees the difference and verifies it again.
+        listed = store.files() | stored
+        verified = read_back(repairs.fetch, manifest, base, scratch, say)
+        return with_checkpoint(manifest, verified, base, listed), sent + repairs.sent_bytes
     # A chunk was corrupted before its upload: on this volume since its last verification, or on the volume that an
     # earlier backup copied it from.
     survey = _require_intact(lineage, store, say)
@@ -144,61 +170,27 @@ def _make_backup(
     manifest, resent = _send(volume, order, store, lineage, survey, by_digest_only, clock, say)
     listed = store.files()
     try:
-        return with_checkpoint(
-            manifest, read_back(fetch, manifest, NO_BASE, scratch, say), NO_BASE, listed
-        ), sent + resent
+        verified = read_back(repairs.fetch, manifest, NO_BASE, scratch, say)
     except BackupDamaged as damage:
         raise _NotCopied(f"The backup storage returned different data than was uploaded. {damage}") from damage
+    return with_checkpoint(manifest, verified, NO_BASE, listed), sent + resent + repairs.sent_bytes
 
 
-def _manifests(store: BackupStore) -> tuple[list[Manifest], dict[str, ValueError]]:
-    """Return the manifests of all readable backups, and the error for each unreadable one by backup name."""
-    return _read(store.manifest_names(), store.manifest)
+def _require_same_branch(catalog: Catalog, ledger: Position, order: CopyOrder) -> None:
+    # Without services, the ledger is damaged. Its verification reports that.
+    if ledger.services and (blocking := catalog.blocking(ledger, order.network_uid)):
+        raise _NotCopied(other_branch_refusal(blocking), failure=Failure.OTHER_BRANCH)
 
 
-def _read(names: Iterable[str], read: Callable[[str], Manifest]) -> tuple[list[Manifest], dict[str, ValueError]]:
-    """Read each named manifest. Return those that are readable, and the error for each unreadable one by name.
-
-    A manifest that no longer exists is skipped, because another backup pod may have just deleted it.
-    """
-    found, unreadable = [], dict[str, ValueError]()
-    known: dict[StoredFile, StoredFile] = {}
-    for name in names:
-        try:
-            one = read(name)
-        except (BadManifest, NewerFormat) as error:
-            unreadable[name] = error
-        except FileNotFoundError:
-            continue
-        else:
-            # Backups of one ledger list the same files. Share those objects, or the manifests of a long ledger would
-            # not fit in memory.
-            shared = {"chunks": tuple(known.setdefault(file, file) for file in one.chunks)}
-            found.append(one.model_copy(update=shared))
-    return found, unreadable
-
-
-def _repairing_fetch(volume: Path, generation: int, store: BackupStore, say: Say) -> Fetch:
-    """Return a function that downloads a file from backup storage and repairs the stored copy if necessary.
-
-    If the stored copy is damaged or missing, the function uploads the file again from the volume. Backups share files,
-    so without this repair every later backup would also be damaged.
-    """
-    lineage = recorded_lineage(volume, generation)
-    ledger = read_lineage(ledger_directories(volume, lineage)).committed
-    snapshots = complete_snapshots(snapshot_directories(volume, lineage))
-    sources = {path.name: path for path in (*(one.path for one in ledger), *(one.path for one in snapshots))}
-
-    def fetch(file: StoredFile, target: Path) -> None:
-        try:
-            store.read_file(file.digest, target)
-        except (Corrupted, FileNotFoundError) as error:
-            say("uploading file again", file=file.name, why=str(error))
-            target.unlink(missing_ok=True)
-            store.add_file(sources[file.name], file.digest, file.size)
-            store.read_file(file.digest, target)
-
-    return fetch
+def _require_stored(store: BackupStore, manifest: Manifest) -> None:
+    """Raise _NotCopied if a file is gone. With a wrong clock, this pod can reuse a file that retention then deletes."""
+    listed = store.files()
+    for file in manifest.files:
+        if file.digest not in listed:
+            try:
+                store.probe_file(file.digest)  # A listing can lag behind an upload.
+            except FileNotFoundError as error:
+                raise _NotCopied(f"File {file.name} was deleted from the backup storage during the backup.") from error
 
 
 def _committed_ledger(volume: Path, generation: int) -> Lineage:
@@ -258,8 +250,9 @@ class _KnownFiles:
         A file that a manifest lists is reusable if its stored size matches. A file that no manifest lists is reusable
         only if it was uploaded recently, because the retention policy could delete an older one during this backup.
         """
-        oldest_first = sorted(manifests, key=lambda one: one.created_at)
-        files = {(it.name, it.size, it.end): it for one in oldest_first for it in one.files}
+        # If a corrupted copy of a file was uploaded, the manifests disagree. The furthest verified one is right.
+        best_last = sorted(reversed(furthest_first(manifests)), key=lambda one: one.was_verified)
+        files = {(it.name, it.size, it.end): it for one in best_last for it in one.files}
         sizes = {it.digest: it.size for it in files.values()}
         reusable = {
             digest
@@ -313,47 +306,3 @@ def _send(
         versions=LedgerVersions.model_validate(order.versions) if order.versions else None,
     )
     return manifest, sum(sent)
-
-
-def _apply_retention(
-    order: CopyOrder,
-    store: BackupStore,
-    newest: Manifest,
-    manifests: Sequence[Manifest],
-    unreadable: Mapping[str, ValueError],
-    now: datetime,
-    say: Say,
-) -> Iterator[str]:
-    """Expire the backups that the retention policy no longer keeps, and yield their names. Then delete unneeded files.
-
-    One call expires at most as many backups as the pod's report can list. The files of an expired backup are kept for
-    the period `GRACE`, because a backup that is running concurrently may be reusing them.
-
-    Raises StoreFailed if a storage request fails. Raises BadManifest or NewerFormat if a manifest is unreadable,
-    because the files that its backup needs are then unknown.
-    """
-    if newest.schedule is None or order.retention is None:
-        return
-    _raise_if_unreadable(unreadable)
-    for one in expired(manifests, newest, order.retention)[:MAX_REMOVED]:
-        say("removing", backup=one.backup)
-        store.expire_manifest(one)
-        yield one.backup
-    expired_times = store.expired_at()
-    recent = {name for name, at in expired_times.items() if now - at <= GRACE}
-    written = {digest: one.written_at for digest, one in store.files().items()}
-    recently_expired, unreadable_expired = _read(recent, store.expired_manifest)
-    remaining, unreadable = _manifests(store)
-    _raise_if_unreadable(unreadable | unreadable_expired)
-    for digest in unreferenced(written, [*remaining, *recently_expired], now):
-        store.remove_file(digest)
-    for name in expired_times.keys() - recent:
-        store.forget_expired(name)
-
-
-def _raise_if_unreadable(unreadable: Mapping[str, ValueError]) -> None:
-    for error in unreadable.values():
-        if isinstance(error, NewerFormat):
-            raise error
-    if unreadable:
-        raise BadManifest(f"The manifests of these backups cannot be read: {', '.join(sorted(unreadable)[:5])}.")

@@ -22,8 +22,7 @@ from pydantic_core import from_json
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.ccf.ledger.files import ledger_file
-from ccf_operator.ccf.ledger.snapshots import snapshot_file
+from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, ledger_file
 from ccf_operator.model import stored_formats
 from ccf_operator.model.limits import LimitExceeded, check_json
 from ccf_operator.model.txid import TxID
@@ -33,9 +32,16 @@ _VERSION = stored_formats.BACKUP_MANIFEST.version
 _END = 1 << 16
 """The number of final bytes that identify a chunk. A chunk ends with a signature over all earlier entries."""
 
+_IDENTIFYING_FIELDS = frozenset({"backup", "backupUid", "networkUid", "txId", "chunks"})
+"""Every version of the format must have one of these fields. Without them, a JSON object belongs to another tool."""
+
 
 class BadManifest(ValueError):
     """The content is not a valid manifest of a backup."""
+
+
+class NotAManifest(BadManifest):
+    """The object is certainly not a manifest, not even a damaged one. It belongs to another tool."""
 
 
 def _plain_name(name: str) -> str:
@@ -45,7 +51,7 @@ def _plain_name(name: str) -> str:
     """
     path = Path(name)
     file = ledger_file(path)
-    if path.name != name or not ((file is not None and file.settled) or snapshot_file(path)):
+    if path.name != name or not ((file is not None and file.settled) or SNAPSHOT_NAME.fullmatch(name)):
         raise ValueError(f"{name!r} is not the name of a committed ledger file or a snapshot")
     return name
 
@@ -107,6 +113,8 @@ class Manifest(_Model):
     `checkpoint` is the verification state from which the next incremental backup continues. `listing` is a digest of
     the files' sizes and modification times in storage before they were verified (see `backup.incremental`). A restore
     and a full verification use neither field.
+
+    Do not add a field without a new format version. Released operators reject a manifest with an unknown field.
     """
 
     version: int = Field(default=_VERSION, ge=1, le=_VERSION)
@@ -133,6 +141,11 @@ class Manifest(_Model):
     def files(self) -> tuple[StoredFile, ...]:
         """All files that the backup needs."""
         return (*self.chunks, *self.snapshots)
+
+    @property
+    def was_verified(self) -> bool:
+        """Whether the backup was verified when it was created. Only a verification produces a checkpoint."""
+        return self.checkpoint is not None
 
 
 def dump(manifest: Manifest) -> bytes:
@@ -161,6 +174,8 @@ def _fields(content: bytes) -> dict[str, Any]:
         raise BadManifest(f"Invalid JSON: {error}") from error
     if not isinstance(fields, dict):
         raise BadManifest("Input should be an object")
+    if fields.keys() - {"version"} and not fields.keys() & _IDENTIFYING_FIELDS:
+        raise NotAManifest("It has none of the fields that identify a manifest.")
     return fields
 
 

@@ -11,6 +11,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from ccf_operator.api.restore_status import RestoredBackup
+from ccf_operator.backup.catalog_messages import choice_required, default_warning, deleted_backups, foreign_warning
+from ccf_operator.backup.catalog_reading import read_catalog
+from ccf_operator.backup.earlier_versions import EarlierVersions
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.parallel import transfers
@@ -33,7 +37,7 @@ from ccf_operator.model.node_command import Command
 from ccf_operator.model.stored_formats import VOLUME_LAYOUT
 from ccf_operator.stage.checkpoint_file import write_verified
 from ccf_operator.stage.durable_files import create_file, make_directory, sync_directory
-from ccf_operator.stage.generations import MANIFEST, read_manifest
+from ccf_operator.stage.generations import MANIFEST, generation_numbers, read_manifest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import Say, survey_on_volume
@@ -44,36 +48,40 @@ UNFINISHED = "restoring"
 
 
 class NotRestored(Exception):
-    """The backup cannot be restored, because of a problem with the backup or the volume.
-
-    The scan report keeps only the first 120 characters of the message, so messages must be short.
-    """
+    """The backup cannot be restored, because of a problem with the backup or the volume."""
 
 
 def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> ScanReport:
     """Restore a backup to an empty volume and verify it. Return a report with the annotation for the PVC.
 
     The generation's directory appears only after all files are downloaded and verified. A restore that an earlier pod
-    completed is left unchanged. Raises NotRestored, BadManifest, NewerFormat, Corrupted, StoreFailed or OSError.
+    completed is left unchanged, unless the order now selects another backup. Raises NotRestored, BadManifest,
+    NewerFormat, Corrupted, StoreFailed or OSError.
     """
     check_layout(volume)
     target, unfinished = volume / generation(0), volume / UNFINISHED
     done = read_manifest(volume, 0)
-    if done.get("restoredFrom") and order.backup in (None, done.get("backup")):
+    is_same_order = done.get("restoreDigest") == order.digest and order.backup in (None, done.get("backup"))
+    if done.get("restoredFrom") and is_same_order:
         # Do not query the backup storage. It may have a newer backup by now, and this one may have expired.
-        survey = survey_on_volume(volume, read_lineage([target / LEDGER]), say, Reading())
-        return _report(done, survey)
-    manifest = _find(store, order.backup)
-    if target.exists():
+        return _report(done, _survey_restored(volume, say))
+    versions = EarlierVersions(store, say)
+    manifest, warning = _find(store, versions, order.backup, say)
+    if (done.get("restoredFrom"), done.get("backup")) == (manifest.backup_uid, manifest.backup):
+        return _report(_generation_manifest(order, manifest, warning), _survey_restored(volume, say))
+    if target.exists() and not (done.get("restoredFrom") and generation_numbers(volume) == [0]):
         raise NotRestored(f"The volume already has a directory {target.name} that does not come from this backup.")
     if (wrong := broken_chain(manifest)) is not None:
         raise NotRestored(f"Backup {manifest.backup} is damaged. {wrong}")
     shutil.rmtree(unfinished, ignore_errors=True)
+    if target.exists():
+        _discard_restored(volume, say)
     for directory in (unfinished, unfinished / LEDGER, unfinished / SNAPSHOTS):
         make_directory(directory)
-    survey = _fetch_and_verify(store, manifest, unfinished, say)
+    survey = _fetch_and_verify(versions, manifest, unfinished, say)
     create_file(
-        unfinished / MANIFEST, json.dumps(_generation_manifest(order, manifest), indent=1, sort_keys=True).encode()
+        unfinished / MANIFEST,
+        json.dumps(_generation_manifest(order, manifest, warning), indent=1, sort_keys=True).encode(),
     )
     unfinished.rename(target)
     sync_directory(volume)
@@ -83,39 +91,59 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     return _report(read_manifest(volume, 0), survey)
 
 
+def _survey_restored(volume: Path, say: Say) -> Survey:
+    return survey_on_volume(volume, read_lineage([volume / generation(0) / LEDGER]), say, Reading())
+
+
+def _discard_restored(volume: Path, say: Say) -> None:
+    """Delete the copy of another backup, which no node has used. The volume may be too small for both.
+
+    The directory is renamed first, so that an interruption leaves no incomplete generation.
+    """
+    say("discarding", backup=read_manifest(volume, 0).get("backup"))
+    shutil.rmtree(volume / VERIFIED, ignore_errors=True)
+    (volume / generation(0)).rename(volume / UNFINISHED)
+    sync_directory(volume)
+    shutil.rmtree(volume / UNFINISHED)
+
+
 def read_restored_snapshot(volume: Path, say: Say) -> ScanReport:
     """Verify a volume that was created from a VolumeSnapshot, and report on it. Raises NotRestored or OSError."""
     found = scan_volume(volume, say)
-    if found.annotation is not None and (problem := verify_volume(volume, found.annotation.lineage[-1], say).problem):
-        raise NotRestored(f"The VolumeSnapshot is damaged. {problem}")
+    if found.annotation is None:
+        return found
+    verified = verify_volume(volume, found.annotation.lineage[-1], say)
+    if verified.problem:
+        raise NotRestored(f"The VolumeSnapshot is damaged. {verified.problem}")
+    found.annotation.backup, found.annotation.final = RestoredBackup(tx_id=verified.tx_id), True
     return found
 
 
-def _find(store: BackupStore, name: str | None) -> Manifest:
+def _find(store: BackupStore, versions: EarlierVersions, name: str | None, say: Say) -> tuple[Manifest, str | None]:
+    """Return the backup to restore, and what an administrator must know if the pod chose it. Raises NotRestored."""
     if name is not None:
         try:
-            return store.manifest(name)
+            return versions.manifest(name), None
         except FileNotFoundError:
-            available = _list_names(store.manifest_names())
-            raise NotRestored(f"Backup {name} does not exist. Available backups: {available}.") from None
-    newest: dict[str, Manifest] = {}
-    for one in map(store.manifest, store.manifest_names()):
-        ledger = one.services[0].certificate
-        newest[ledger] = max(newest.get(ledger, one), one, key=lambda it: it.created_at)
-    if not newest:
-        raise NotRestored("The location in spec.restore.source has no backups.")
-    # Do not pick the newest overall. A network that was recreated after a loss has the newest backups, but no data.
-    if len(newest) > 1:
-        each = _list_names(f"{one.backup} (up to {one.tx_id})" for one in newest.values())
-        raise NotRestored(f"Several ledgers have backups here. Set spec.restore.backup. Newest of each: {each}.")
-    return newest.popitem()[1]
+            missing = f"Backup {name} does not exist. Available backups: {_list_names(store.manifest_names())}."
+            raise NotRestored(versions.with_advice(missing)) from None
+    catalog = read_catalog(store)
+    for one in catalog.skipped:
+        say("skipped", key=one.key, problem=one.problem, why=one.message)
+    if deleted := deleted_backups(versions.beyond(catalog), catalog):
+        raise NotRestored(deleted)
+    if catalog.default is not None:
+        return catalog.default, " ".join(filter(None, (default_warning(catalog), foreign_warning(catalog)))) or None
+    if not catalog.backups and not catalog.unreadable:
+        raise NotRestored(versions.with_advice("The location in spec.restore.source has no backups."))
+    raise NotRestored(choice_required(catalog))
 
 
 def _list_names(names: Iterable[str]) -> str:
     return ", ".join(sorted(names)[-5:]) or "none"
 
 
-def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: Say) -> Survey:
+def _fetch_and_verify(versions: EarlierVersions, manifest: Manifest, into: Path, say: Say) -> Survey:
     """Download a backup's files to the directory `into`, verify them, and return the result of the verification.
 
     Each ledger chunk is verified while the next ones download. Raises NotRestored, Corrupted, StoreFailed or OSError.
@@ -126,7 +154,7 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
 
     def fetch(target: Path) -> None:
         say("fetching", file=target.name, size=files[target].size)
-        store.read_file(files[target].digest, target)
+        versions.read_file(files[target].digest, target)
 
     with transfers(fetch, files) as futures:
         fetched = dict(zip(files, futures, strict=True))
@@ -147,7 +175,7 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
     return replace(survey, verified=replace(survey.verified, read_at=began))
 
 
-def _generation_manifest(order: RestoreOrder, manifest: Manifest) -> dict[str, object]:
+def _generation_manifest(order: RestoreOrder, manifest: Manifest, warning: str | None) -> dict[str, object]:
     """Return the content of the manifest file in the restored `gen-0` directory, which records where it came from.
 
     The format is the same as in the generations that a node's `stage` init container creates.
@@ -163,6 +191,9 @@ def _generation_manifest(order: RestoreOrder, manifest: Manifest) -> dict[str, o
         "recoveryCount": manifest.recovery_count,
         "restoredFrom": manifest.backup_uid,
         "backup": manifest.backup,
+        "backupCreatedAt": manifest.created_at.isoformat(),
+        "backupWarning": warning,
+        "restoreDigest": order.digest,
         "ccfVersions": manifest.versions.model_dump(by_alias=True) if manifest.versions is not None else None,
     }
 
@@ -182,5 +213,11 @@ def _report(generation_manifest: Mapping[str, Any], survey: Survey) -> ScanRepor
             recovery_count=survey.recovery_count or 0,
             high_water_mark=survey.last_signed,
             final=True,
+            backup=RestoredBackup(
+                name=generation_manifest.get("backup"),
+                created_at=generation_manifest.get("backupCreatedAt"),
+                tx_id=survey.last_signed,
+                warning=generation_manifest.get("backupWarning"),
+            ),
         )
     )

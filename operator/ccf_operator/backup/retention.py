@@ -1,33 +1,89 @@
-"""Decides which backups of a schedule expire, and which stored files can then be deleted."""
+"""Decides which backups of a schedule expire, and which stored files can then be deleted.
+
+The position in the ledger decides which backups are the newest. Times only group backups into days and measure the
+grace period, and each time is checked against a second source.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
-from datetime import datetime, timedelta
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import UTC, datetime, timedelta
+from itertools import groupby
 
+from ccf_operator.backup.catalog import Catalog, Position, furthest_first
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.contract.backup_order import Retention
+from ccf_operator.model.backup_names import scheduled_time
 
 GRACE = timedelta(days=1)
 """How long an unreferenced file is kept, because a backup in progress may be about to reference it."""
 
 
-def expired(manifests: Iterable[Manifest], newest: Manifest, retention: Retention) -> list[Manifest]:
-    """Return the backups that expire under `retention`, oldest first.
+def expired(
+    manifests: Iterable[Manifest],
+    newest: Manifest,
+    retention: Retention,
+    stored_at: datetime | None = None,
+    *,
+    intact: Collection[str] = (),
+    damaged: Collection[str] = (),
+) -> list[Manifest]:
+    """Return the backups that expire under `retention`, starting with the one that ends first.
 
-    Only backups from the same schedule as `newest` can expire, and only if `newest` contains all of their transactions.
-    An older backup can have transactions that `newest` lacks: if the network was recreated with a new ledger, if a
-    restore lost transactions, or if `newest` was copied from a node that lags behind.
+    `newest` is the backup that was just made, and `stored_at` is the time that the storage recorded for it. `intact`
+    and `damaged` name the backups that later verifications found to be so.
+
+    A backup can expire only if `newest` contains all of its transactions, so the furthest backup of a branch never
+    does. It must also come from the same schedule and the same network, so that a drill cannot expire the backups of
+    production. Damaged backups do not take the place of others, and the furthest verified backup always stays.
     """
-    of_ledger = [one for one in manifests if one.schedule == newest.schedule and _continues(newest, one)]
-    kept = retention.kept({one.backup: one.created_at for one in of_ledger})
-    return sorted((one for one in of_ledger if one.backup not in kept), key=lambda one: one.created_at)
+    catalog, position = Catalog(tuple(manifests)), Position.of(newest)
+    older = furthest_first(
+        one
+        for one in catalog.backups
+        if (one.schedule, one.network_uid) == (newest.schedule, newest.network_uid)
+        and one.backup != newest.backup
+        and position.contains(Position.of(one))
+    )
+    usable = [newest, *(one for one in older if one.backup not in damaged)]
+    verified = [one for one in usable if one.was_verified or one.backup in intact]
+    kept = [*verified[:1], *catalog.tie_breakers(position, newest.network_uid)]
+    for backups in ([newest, *older], usable):
+        kept += [*backups[: retention.keep_last], *_daily(backups, retention.keep_daily, stored_at)]
+    names = {one.backup for one in kept}
+    return [one for one in reversed(older) if one.backup not in names]
 
 
-def _continues(newer: Manifest, older: Manifest) -> bool:
-    shared, later = newer.services[: len(older.services)], newer.services[len(older.services) :]
-    in_common = later[0].since - 1 if later else newer.tx_id.seqno
-    return shared == older.services and older.tx_id.seqno <= in_common
+def _daily(backups: Sequence[Manifest], count: int, stored_at: datetime | None) -> list[Manifest]:
+    """Return the furthest backup of each of the last `count` days (UTC). `backups` is sorted, furthest first.
+
+    A day is doubtful if it lies in the future or contradicts the order of the ledger. Doubtful days are counted
+    separately, so a wrong clock keeps more backups, up to twice as many, and never displaces a correct day.
+    """
+    runs = [(day, next(run)) for day, run in groupby(backups, lambda one: _time_of(one).astimezone(UTC).date())]
+    trusted: list[Manifest] = []
+    doubtful: list[Manifest] = []
+    for index, (day, furthest) in enumerate(runs):
+        if len(trusted) == count:
+            break
+        neighbours = [one for one, _ in runs[max(0, index - 1) : index + 2]]
+        in_future = stored_at is not None and day > (stored_at + GRACE).astimezone(UTC).date()
+        in_order = neighbours[0] >= day >= neighbours[-1]
+        (trusted if in_order and not in_future else doubtful).append(furthest)
+    return [*trusted, *doubtful[:count]]
+
+
+def _time_of(backup: Manifest) -> datetime:
+    return scheduled_time(backup.schedule or "", backup.backup) or backup.created_at
+
+
+def grace_reference(newest: Manifest, stored_at: datetime) -> datetime:
+    """Return the time against which the grace period is measured. It errs on the early side, which deletes less.
+
+    The storage's own time for the new manifest is comparable with its times for other objects. On a volume, that time
+    can come from the pod's clock, so the scheduled time limits it.
+    """
+    return min(stored_at, scheduled_time(newest.schedule or "", newest.backup) or stored_at)
 
 
 def unreferenced(written: Mapping[str, datetime], manifests: Collection[Manifest], now: datetime) -> list[str]:

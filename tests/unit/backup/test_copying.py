@@ -15,6 +15,7 @@ from obstore.store import LocalStore
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.backup.object_store import BackupStore, RateLimit
 from ccf_operator.backup.restoring import restore
+from ccf_operator.backup.store_client import LibraryUploader, StoreClient
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.contract.backup_report import dump_report
@@ -196,6 +197,7 @@ def test_a_backup_is_made_though_old_ones_cannot_be_ended(volume: Path, tmp_path
     report = copy(volume, store, order("second", schedule="hourly", retention=Retention(keep_last=1)))
     assert report.verified
     assert "of-another" in (report.problem or "")
+    assert report.retention_failed
 
 
 def test_retention_never_takes_a_file_that_a_kept_backup_needs(tmp_path: Path) -> None:
@@ -254,7 +256,7 @@ def test_a_chunk_that_nobody_closes_is_not_waited_for_for_ever(volume: Path, tmp
 
 def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path, wording) -> None:
     read, written = (LocalStore(tmp_path / name, mkdir=True) for name in ("read", "written"))
-    report = copy(volume, BackupStore(read, writer=written), order("first"))
+    report = copy(volume, BackupStore(StoreClient(read, [LibraryUploader(lambda: written)])), order("first"))
     assert report.tx_id is None
     assert "ledger_1-42.committed" in report.problem
     assert report.problem.partition(": ")[0] == wording  # the rest is the library's

@@ -19,7 +19,7 @@ from ccf_operator.contract.scan_report import parse_report as parse_scan
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import NOON, copy, order, store_in, wanted, written_on
+from unit.backup.copies import NOON, copy, order, store_in, wanted
 from unit.stage.volumes import COMMITTED, fingerprints, names, plan, silent, with_snapshots
 
 
@@ -147,17 +147,6 @@ def test_the_volume_of_a_snapshot_is_shown_only_if_it_is_whole(tmp_path: Path, w
     with pytest.raises(NotRestored) as refused:
         read_restored_snapshot(tmp_path, silent)
     assert str(refused.value) == wording
-
-
-def test_the_backup_of_a_network_created_anew_does_not_pass_for_the_newest(
-    store: BackupStore, empty: Path, tmp_path: Path, wording
-) -> None:
-    with written_on(tmp_path / "anew"):
-        copy(tmp_path / "anew", store, order("nothing-in-it"), NOON + timedelta(hours=1))
-    with pytest.raises(NotRestored, match=r"first.*2\.167.*nothing-in-it") as refused:
-        restore(empty, wanted(), store, silent)
-    assert str(refused.value) == wording
-    assert restore(empty, wanted("first"), store, silent).annotation is not None
 
 
 def test_a_restored_volume_says_which_versions_wrote_it(store: BackupStore, empty: Path, tmp_path: Path) -> None:

@@ -1,0 +1,93 @@
+"""Applies a schedule's retention policy to a location. `retention` makes the decisions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import partial
+
+from ccf_operator.backup.catalog import Catalog
+from ccf_operator.backup.catalog_reading import Outages, read_catalog, read_expired
+from ccf_operator.backup.manifest import Manifest
+from ccf_operator.backup.object_store import EXPIRED, MANIFESTS, BackupStore
+from ccf_operator.backup.retention import GRACE, expired, grace_reference, unreferenced
+from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.contract.backup_listing import Problem
+from ccf_operator.contract.backup_order import CopyOrder
+from ccf_operator.contract.backup_report import MAX_REMOVED
+from ccf_operator.stage.surveying import Say
+
+
+@dataclass
+class Pruned:
+    """The names of the backups that expired, and the first problem that kept something from being deleted."""
+
+    removed: list[str] = field(default_factory=list)
+    problem: str | None = None
+    _outages: Outages = field(default_factory=Outages)
+
+    def attempt(self, delete: Callable[[], None]) -> bool:
+        """Return whether a deletion succeeded. Raises StoreFailed only if the storage as a whole has failed."""
+        try:
+            delete()
+        except (StoreFailed, OSError) as error:
+            self._outages.tolerate(error)
+            self.failed(error)
+            return False
+        return True
+
+    def failed(self, error: Exception) -> None:
+        """Record a failed request."""
+        self.problem = self.problem or f"The retention policy could not delete old backups: {error}"
+
+
+def apply_retention(order: CopyOrder, store: BackupStore, catalog: Catalog, newest: Manifest, say: Say) -> Pruned:
+    """Expire the backups that the retention policy no longer keeps, and then delete the files that no backup needs.
+
+    `catalog` includes `newest`, the backup that this pod made. One call expires at most as many backups as the pod's
+    report can list. An object that cannot be deleted does not keep the others from being deleted.
+    """
+    pruned = Pruned()
+    if newest.schedule is None or order.retention is None:
+        return pruned
+    if any(one.problem is Problem.NEWER_FORMAT for one in catalog.skipped):  # It could depend on any other object.
+        return Pruned(problem="The retention policy deletes nothing while a manifest has a newer format.")
+    try:
+        stored = store.objects(MANIFESTS).get(f"{newest.backup}.json")
+        if stored is None:  # Another pod has expired this backup, or the storage does not list it yet.
+            return pruned
+        for one in expired(
+            catalog.backups, newest, order.retention, stored.written_at, intact=order.intact, damaged=order.damaged
+        ):
+            say("removing", backup=one.backup)
+            if pruned.attempt(partial(store.expire_manifest, one)):
+                pruned.removed.append(one.backup)
+            if len(pruned.removed) == MAX_REMOVED:
+                break
+        _delete_unneeded(store, grace_reference(newest, stored.written_at), pruned)
+    except (StoreFailed, OSError) as error:  # The new backup is still complete.
+        pruned.failed(error)
+    return pruned
+
+
+def _delete_unneeded(store: BackupStore, now: datetime, pruned: Pruned) -> None:
+    """Delete the files that no backup has needed for the period `GRACE`, and the manifests that expired before it.
+
+    The order of the reads matters. A concurrent pod uploads files before their manifest, and writes an expired manifest
+    before it deletes the original.
+    """
+    written = {digest: one.written_at for digest, one in store.files().items()}
+    current = read_catalog(store)
+    expired_objects = store.objects(EXPIRED)
+    recent_keys = {key for key, one in expired_objects.items() if now - one.written_at <= GRACE}
+    recent = read_expired(store, recent_keys)
+    if unreadable := (*current.unreadable, *recent.unreadable):
+        why = f"The retention policy deletes no ledger files until you repair or delete {unreadable[0].key}."
+        pruned.problem = pruned.problem or why
+    else:
+        for digest in unreferenced(written, [*current.backups, *recent.backups], now):
+            pruned.attempt(partial(store.remove_file, digest))
+    # An object that cannot be read stays, because it may belong to another tool.
+    for one in read_expired(store, expired_objects.keys() - recent_keys).backups:
+        pruned.attempt(partial(store.forget_expired, one.backup))

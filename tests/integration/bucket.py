@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import NameOID
+from obstore.store import S3Store
 
 from go_programs import built
 
@@ -49,6 +50,12 @@ def serving_bucket(directory: Path, *options: str, host: str = "127.0.0.1") -> I
             server.terminate()
 
 
+def plain_client(endpoint: str, bucket: str = BUCKET, authority: str | None = None) -> S3Store:
+    """Return a client for a whole bucket. `authority` is the CA of a server with TLS."""
+    options = {"root_certificate": authority} if authority is not None else {"allow_http": True}
+    return S3Store(bucket, endpoint=endpoint, access_key_id=KEY, secret_access_key=SECRET, client_options=options)
+
+
 @dataclass(frozen=True)
 class PrivateStore:
     """A server whose certificate is of a private authority; `options` are those of any such server."""
@@ -62,7 +69,7 @@ class PrivateStore:
 @contextmanager
 def serving_private_bucket(directory: Path, host: str = "127.0.0.1") -> Iterator[PrivateStore]:
     """The same over TLS."""
-    authority, options = _authority_and_certificate(directory, host)
+    authority, options = authority_and_certificate(directory, host)
     (directory / _AUTHORITY).write_text(authority)
     with serving_bucket(directory, *options, host=host) as endpoint:
         yield PrivateStore(endpoint, directory, authority, tuple(options))
@@ -86,7 +93,7 @@ def rclone_configuration(store: PrivateStore) -> dict[str, str]:
     return remote | {"RCLONE_CA_CERT": str(store.directory / _AUTHORITY)}
 
 
-def _authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str]]:
+def authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str]]:
     """The PEM of an authority, and the options of a server at this address with a certificate of it."""
     authority_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
     now, issuer = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Private authority")])

@@ -15,10 +15,13 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.backup.object_store import PART, StoreFailed, open_store
+from ccf_operator.backup.opening import open_store
+from ccf_operator.backup.store_client import PART
+from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.contract.backup_report import Failure
 from integration.bucket import BUCKET, KEY, LOCKED, SECRET, PrivateStore, make_locked_bucket, serving_private_bucket
+from integration.minio import requests_to
 from unit.backup.copies import copy, order
 from unit.stage.volumes import with_snapshots
 
@@ -94,7 +97,21 @@ def test_a_pod_to_which_the_cloud_gives_an_identity(
         monkeypatch.setenv("AWS_WEB_IDENTITY_TOKEN_FILE", str(tmp_path / "token"))
         monkeypatch.setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/backups")
         monkeypatch.setenv("AWS_ENDPOINT_URL_STS", sts)
-        assert copy(tmp_path / "volume", open_store(location, tmp_path / "mounted"), order("first")).verified
+        identified = open_store(location, tmp_path / "mounted")
+        assert copy(tmp_path / "volume", identified, order("first")).verified
+        assert identified.earlier_versions("backups/") == []  # This request does not use the storage library.
+
+
+@pytest.mark.parametrize("size", [1, PART + 1])
+def test_uploads_over_tls_have_the_cheapest_checksum(store, credentials, tmp_path, size):
+    (credentials / AUTHORITIES).write_text(store.authority)
+    (tmp_path / "file").write_bytes(bytes(size))
+    opened = open_store(Location("checksums", BUCKET, store.endpoint), credentials)
+    key = f"checksums/files/{opened.ensure_file(tmp_path / 'file', size, ())}"
+    requests = requests_to(store.endpoint, BUCKET, store.authority)
+    headers, _ = requests.send(key, "HEAD", key, {}, {"x-amz-checksum-mode": "ENABLED"})
+    assert "x-amz-checksum-crc64nvme" in headers
+    assert "x-amz-checksum-sha256" not in headers
 
 
 def test_what_is_sent_is_locked(store: PrivateStore, credentials: Path, tmp_path: Path) -> None:

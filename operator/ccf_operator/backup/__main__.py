@@ -1,7 +1,7 @@
-"""Run a backup task in a helper pod: `python -m ccf_operator.backup copy|verify|restore --order JSON ...`.
+"""Run a backup task in a helper pod: `python -m ccf_operator.backup copy|verify|find|restore --order JSON ...`.
 
-`copy` backs up the ledger on a volume and does not write to that volume. `verify` checks an existing backup. `restore`
-writes a backup to an empty volume.
+`copy` backs up the ledger on a volume and does not write to that volume. `verify` checks an existing backup, and `find`
+only reads its manifest. `restore` writes a backup to an empty volume.
 """
 
 from __future__ import annotations
@@ -16,9 +16,12 @@ from pathlib import Path
 
 from ccf_operator.backup.activity import Activity, NoProgress, run_with_deadline
 from ccf_operator.backup.copying import copy_ledger
+from ccf_operator.backup.finding import find_stored
 from ccf_operator.backup.manifest import BadManifest
-from ccf_operator.backup.object_store import Corrupted, StoreFailed, open_store
+from ccf_operator.backup.object_store import Corrupted
+from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
+from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import verify_stored, verify_volume
 from ccf_operator.contract import backup_report, scan_report
 from ccf_operator.contract.backup_order import copy_order, restore_order, verify_order
@@ -34,7 +37,7 @@ _FAILURES = (StoreFailed, Corrupted, BadManifest, NotRestored, NoProgress, OSErr
 def main(arguments: Sequence[str]) -> int:
     """Run the command in `arguments`, write its report, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.backup", description=__doc__)
-    commands = {"copy": _copy, "verify": _verify, "restore": _restore}
+    commands = {"copy": _copy, "verify": _verify, "find": _find, "restore": _restore}
     parser.add_argument("command", choices=commands)
     parser.add_argument("--order", required=True, help="Parameters of the task, as JSON.")
     parser.add_argument("--volume", type=Path, help="Mount path of the ledger volume.")
@@ -81,6 +84,25 @@ def _verify(options: argparse.Namespace) -> tuple[bool, str]:
     return not report.verified, backup_report.dump_report(report)
 
 
+def _find(options: argparse.Namespace) -> tuple[bool, str]:
+    try:
+        order = verify_order(options.order)
+        activity, deadline = Activity(say), timedelta(seconds=order.progress_deadline)
+
+        def work() -> BackupReport:
+            if order.location is None:
+                raise ValueError("The order has no location.")
+            if order.location.bucket is None and not (options.store / order.location.prefix).exists():
+                return BackupReport(verified=False, problem=f"The PVC has no directory {order.location.prefix}.")
+            store = open_store(order.location, options.store, patience=deadline, advance=activity.advance)
+            return find_stored(store, order.backup)
+
+        report = run_with_deadline(work, activity, deadline)
+    except _FAILURES as error:
+        report = _report_failure(error)
+    return report.existing is None, backup_report.dump_report(report)
+
+
 def _restore(options: argparse.Namespace) -> tuple[bool, str]:
     try:
         order = restore_order(options.order)
@@ -95,8 +117,9 @@ def _restore(options: argparse.Namespace) -> tuple[bool, str]:
         report = run_with_deadline(work, activity, deadline)
     except _FAILURES as error:
         say("failed", error=_error_text(error))
-        report = ScanReport(problems=(_error_text(error),))
-    return report.annotation is None, scan_report.dump_report(report)
+        report = ScanReport(problems=(": ".join(filter(None, (_store_failure(error), _error_text(error)))),))
+    limit = scan_report.MAX_RESTORE_TEXT if report == ScanReport(problems=report.problems) else scan_report.MAX_TEXT
+    return report.annotation is None, scan_report.dump_report(report, limit)
 
 
 def _report_failure(error: Exception) -> BackupReport:
@@ -110,6 +133,10 @@ def _failure(error: Exception) -> Failure | None:
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
         return Failure.STORE_FULL
     return Failure.NO_PROGRESS if isinstance(error, NoProgress) else None
+
+
+def _store_failure(error: Exception) -> Failure | None:
+    return error.failure if isinstance(error, StoreFailed) else None
 
 
 def _error_text(error: Exception) -> str:

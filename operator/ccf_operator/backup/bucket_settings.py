@@ -1,4 +1,4 @@
-"""Reads and checks the credentials, the CA bundle and the settings of a bucket.
+"""Reads and checks the credentials and the settings of an S3 bucket.
 
 These values end up in URLs and HTTP headers. The object store library panics on a character that is not valid there, so
 they are checked first. No error message contains a credential.
@@ -10,12 +10,12 @@ import re
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from ccf_operator.model import limits
-from ccf_operator.model.user_keys import read_ca_bundle
-from ccf_operator.model.user_text import BadInput, decode_text, too_large
+from ccf_operator.backup import mounted_secret
+from ccf_operator.backup.http_options import is_server_url
+from ccf_operator.backup.mounted_secret import RECREATE, named, trimmed, unquoted
+from ccf_operator.model.user_text import BadInput
 
 KEY_ID, SECRET_KEY, TOKEN = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
-_RECREATE = "Create the Secret again with only the value in that key"
 
 
 def read_credentials(directory: Path) -> dict[str, str | None]:
@@ -23,28 +23,23 @@ def read_credentials(directory: Path) -> dict[str, str | None]:
 
     Raises BadInput if a value is not valid, and OSError if a key is missing or cannot be read.
     """
-    key_id, secret = _value(directory, KEY_ID), _value(directory, SECRET_KEY)
-    if _unquoted(key_id) != key_id:
+    key_id, secret = mounted_secret.value(directory, KEY_ID), mounted_secret.value(directory, SECRET_KEY)
+    if unquoted(key_id) != key_id:
         # `kubectl create secret --from-env-file` keeps quotes. A secret key can contain any character, so its quotes
         # are removed only if the key id shows that the values were quoted.
-        key_id, secret = _unquoted(key_id), _unquoted(secret)
+        key_id, secret = unquoted(key_id), unquoted(secret)
     for key, value in ((KEY_ID, key_id), (SECRET_KEY, secret)):
         if not value:
-            raise BadInput(f"{_named(key)} is empty", _RECREATE)
+            raise BadInput(f"{named(key)} is empty", RECREATE)
         if "\n" in value:
-            raise BadInput(f"{_named(key)} has more than one line", _RECREATE)
+            raise BadInput(f"{named(key)} has more than one line", RECREATE)
     # A token is long, so terminals and `base64` wrap it.
-    token = _unquoted("".join(_value(directory, TOKEN).split())) if (directory / TOKEN).exists() else ""
+    token = unquoted("".join(mounted_secret.value(directory, TOKEN).split())) if (directory / TOKEN).exists() else ""
     return {
-        "access_key_id": _header_value(key_id, _named(KEY_ID), _RECREATE),
+        "access_key_id": _header_value(key_id, named(KEY_ID), RECREATE),
         "secret_access_key": secret,
-        "token": _header_value(token, _named(TOKEN), _RECREATE) or None,
+        "token": _header_value(token, named(TOKEN), RECREATE) or None,
     }
-
-
-def read_authorities(file: Path) -> str:
-    """Return the mounted CA bundle as PEM. Raise BadInput or OSError."""
-    return read_ca_bundle(_read(file), f"The CA bundle in s3.certificateAuthority (mounted as {file.name})")
 
 
 def checked_region(region: str | None, endpoint: str | None) -> str:
@@ -52,7 +47,7 @@ def checked_region(region: str | None, endpoint: str | None) -> str:
 
     Raises BadInput if the value is not a valid region name.
     """
-    value = _trimmed(region or "") or "us-east-1"
+    value = trimmed(region or "") or "us-east-1"
     # Without an endpoint, the region becomes part of a host name. Other stores choose their own region names.
     if not re.fullmatch(r"[A-Za-z0-9._-]+" if endpoint is None else r"[ -~]+", value):
         raise BadInput(f"s3.region {value!a} is not a region name", "Set it to a name such as eu-west-1")
@@ -61,46 +56,28 @@ def checked_region(region: str | None, endpoint: str | None) -> str:
 
 def checked_endpoint(endpoint: str) -> str:
     """Return the endpoint. Raise BadInput unless it is a URL with a valid host and port."""
-    try:
-        valid = urlsplit(endpoint).port != 0
-    except ValueError:
-        valid = False
-    if not valid or not re.fullmatch(r"https?://([A-Za-z0-9._~-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?/?", endpoint):
+    if not is_server_url(endpoint):
         raise BadInput(
             f"s3.endpoint {endpoint!a} is not a valid URL", "Set it to a URL such as https://s3.example:9000"
         )
     return endpoint
 
 
+def bucket_url(bucket: str, endpoint: str | None, region: str, virtual_hosted: bool) -> str:
+    """Return the URL of a bucket. Raises BadInput if the endpoint is not valid for the addressing style."""
+    server = urlsplit(checked_endpoint(endpoint) if endpoint is not None else f"https://s3.{region}.amazonaws.com")
+    if not virtual_hosted:
+        return f"{server.scheme}://{server.netloc}/{bucket}"
+    if re.fullmatch(r"[0-9.]+|.*:.*", server.hostname or ""):
+        raise BadInput(
+            "s3.addressingStyle is VirtualHosted, but s3.endpoint is an IP address", "Use a host name in the endpoint"
+        )
+    return f"{server.scheme}://{bucket}.{server.netloc}"
+
+
 def checked_kms_key_id(key_id: str) -> str:
     """Return the ID of a KMS key without surrounding white space. Raises BadInput unless it is printable ASCII."""
-    return _header_value(_trimmed(key_id), "s3.sseKMSKeyId", "Set it to the id or the ARN of the key")
-
-
-def _value(directory: Path, key: str) -> str:
-    try:
-        return _trimmed(decode_text(_read(directory / key), _named(key)))
-    except FileNotFoundError:
-        raise FileNotFoundError(f"The credentials Secret has no key {key}. Add that key to the Secret") from None
-
-
-def _read(file: Path) -> bytes:
-    try:
-        return limits.read_file(file, limits.KEY_FILE)
-    except limits.LimitExceeded as error:
-        raise too_large(error) from None
-
-
-def _named(key: str) -> str:
-    return f"Key {key} of the credentials Secret"
-
-
-def _trimmed(value: str) -> str:
-    return value.strip().strip("\ufeff\u200b").strip()
-
-
-def _unquoted(value: str) -> str:
-    return value[1:-1] if len(value) > 1 and value[0] == value[-1] and value[0] in "\"'" else value
+    return _header_value(trimmed(key_id), "s3.sseKMSKeyId", "Set it to the id or the ARN of the key")
 
 
 def _header_value(value: str, name: str, fix: str) -> str:

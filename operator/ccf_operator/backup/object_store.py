@@ -1,4 +1,4 @@
-"""Reads and writes backups under a prefix in an S3 bucket or a directory.
+"""Reads and writes backups under a prefix in object storage or in a directory.
 
 `files/<SHA-256>` holds each chunk or snapshot once, and all backups share these files. `backups/<name>.json` holds a
 manifest, and a backup exists as soon as its manifest does. `expired/<name>.json` holds the manifest of a backup that
@@ -7,27 +7,20 @@ the retention policy recently expired.
 
 from __future__ import annotations
 
-import errno
 import hashlib
-import os
 import re
 import threading
 import time
 from collections.abc import Callable, Container, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import obstore
-from obstore.exceptions import AlreadyExistsError, BaseError, PermissionDeniedError, UnauthenticatedError
-from obstore.store import LocalStore, S3Store
-
-from ccf_operator.backup import bucket_settings
 from ccf_operator.backup.manifest import BadManifest, Manifest, dump, load
-from ccf_operator.contract.backup_order import AUTHORITIES, Location
-from ccf_operator.contract.backup_report import Failure
+from ccf_operator.backup.store_client import PART, StoreClient, Version
+from ccf_operator.backup.store_errors import Archived, translate_errors
 from ccf_operator.model.limits import BACKUP_MANIFEST
 from ccf_operator.stage.durable_files import write_pieces
 
@@ -37,21 +30,15 @@ if TYPE_CHECKING:
 
 FILES, MANIFESTS, EXPIRED = "files", "backups", "expired"
 PIECE = 1 << 20
-PART = 8 << 20
-"""The size in bytes of one part of an upload. Together with `PARALLEL`, it limits the copier's memory use."""
-PARALLEL = 4
-CREDENTIALS_REFRESH_INTERVAL = timedelta(minutes=5)
-"""How often the credentials are read again, because they can be rotated during a backup."""
-REQUEST_TIMEOUT = timedelta(minutes=10)
-"""The default time limit for a request to backup storage, including retries."""
+
+_DIGEST = re.compile(r"[0-9a-f]{64}")
+_MANIFEST_KEY = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]*)\.json")
 
 
-class StoreFailed(Exception):
-    """The backup storage was unreachable or rejected a request."""
-
-    def __init__(self, failure: Failure, why: str) -> None:
-        super().__init__(why)
-        self.failure = failure
+def backup_named_by(key: str) -> str | None:
+    """Return the name of the backup whose manifest has this key in its directory, or None if no manifest can."""
+    found = _MANIFEST_KEY.fullmatch(key)
+    return found[1] if found is not None else None
 
 
 class Corrupted(Exception):
@@ -89,27 +76,34 @@ class RateLimit:
 class BackupStore:
     """The backups at one location. Every method raises StoreFailed if a storage request fails.
 
-    `advance` is called whenever a transfer makes progress. `writer` is a second client for the same location, for
-    writes that need different options than reads. This class is thread-safe.
+    `advance` is called whenever a transfer makes progress. `store` can also be a client of the storage library. This
+    class is thread-safe.
     """
 
     def __init__(
         self,
-        store: AnyStore,
+        store: StoreClient | AnyStore,
         rate_limit: RateLimit | None = None,
         advance: Callable[[], None] = lambda: None,
-        writer: AnyStore | None = None,
     ) -> None:
-        self._store, self._writer = store, writer or store
+        self._client = store if isinstance(store, StoreClient) else StoreClient(store)
         self._rate_limit, self._advance = rate_limit or RateLimit(None), advance
         self._large = threading.Lock()
 
     def files(self) -> dict[str, StoredObject]:
-        """Return the stored chunks and snapshots by digest."""
-        return {
-            str(one["path"]).rpartition("/")[2]: StoredObject(one["size"], one["last_modified"])
-            for one in self._list(FILES)
-        }
+        """Return the stored chunks and snapshots by digest. Other objects in their directory are ignored."""
+        return {key: one for key, one in self.objects(FILES).items() if _DIGEST.fullmatch(key)}
+
+    def objects(self, directory: str) -> dict[str, StoredObject]:
+        """Return every object below a directory, by its path relative to that directory."""
+        listed = ((str(one["path"]).partition(f"{directory}/")[2], one) for one in self._list(directory))
+        return {key: StoredObject(one["size"], one["last_modified"]) for key, one in listed if key}
+
+    def directories(self, path: str) -> list[str]:
+        """Return the names of the directories in the directory `path`, which is empty for the location itself."""
+        found = self._client.directories(path)
+        self._advance()
+        return sorted(one.rstrip("/").rpartition("/")[2] for one in found)
 
     def manifest_names(self) -> list[str]:
         """Return the names of the backups in no particular order."""
@@ -119,9 +113,15 @@ class BackupStore:
         """Return the expiry time of each expired backup whose files may still be needed, by name."""
         return self._manifests_in(EXPIRED)
 
-    def manifest(self, name: str) -> Manifest:
+    def earlier_versions(self, start: str) -> list[Version]:
+        """Return the hidden versions of the objects whose paths begin with `start`, newest first for each object."""
+        found = self._client.earlier_versions(start)
+        self._advance()
+        return found
+
+    def manifest(self, name: str, version: str | None = None) -> Manifest:
         """Return the manifest of a backup. Raises BadManifest, or FileNotFoundError if it does not exist."""
-        return self._read(MANIFESTS, name)
+        return self._read(MANIFESTS, name, version)
 
     def expired_manifest(self, name: str) -> Manifest:
         """Return the manifest of an expired backup. Raises BadManifest or FileNotFoundError."""
@@ -135,18 +135,17 @@ class BackupStore:
         """
         path, content = f"{MANIFESTS}/{manifest.backup}.json", dump(manifest)
         BACKUP_MANIFEST.check(len(content), f"the manifest of backup {manifest.backup}")
-        with _translate_errors(path):
-            try:
-                obstore.put(self._writer, path, content, mode="create")
-            except AlreadyExistsError as error:
-                raise FileExistsError(f"A backup named {manifest.backup} already exists.") from error
+        try:
+            self._client.create(path, content)
+        except FileExistsError as error:
+            raise FileExistsError(f"A backup named {manifest.backup} already exists.") from error
 
     def ensure_file(self, source: Path, size: int, stored: Container[str]) -> str:
         """Upload a file unless its digest is in `stored`, and return the digest. Raises Corrupted or OSError."""
         if size <= PART:  # Data in memory cannot change after it is hashed, so one hash is enough.
             content = source.read_bytes()
             if (digest := hashlib.sha256(content).hexdigest()) not in stored:
-                self._put(source.name, content, digest)
+                self._put(content, digest)
             return digest
         with source.open("rb") as reading:
             digest = hashlib.file_digest(reading, "sha256").hexdigest()
@@ -160,35 +159,50 @@ class BackupStore:
         Raises Corrupted, and stores nothing, if the content does not match the digest. Raises OSError if the file
         cannot be read.
         """
-        path, pieces = f"{FILES}/{digest}", _pieces(source, digest)
         if size <= PART:
-            self._put(source.name, b"".join(pieces), digest)
+            self._put(b"".join(_pieces(source, digest)), digest)
             return
-        with _translate_errors(source.name), self._large:  # Upload one large file at a time to limit memory use.
-            paced = self._throttled(pieces)
-            obstore.put(self._writer, path, paced, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL)
+        with self._large:  # Upload one large file at a time to limit memory use.
+            self._client.put_parts(f"{FILES}/{digest}", lambda: self._throttled(_pieces(source, digest)))
         self._advance()
 
-    def _put(self, name: str, content: bytes, digest: str) -> None:
+    def replace_file(self, source: Path, digest: str, size: int) -> None:
+        """Like `add_file`, for an object that may be archived. Raises Archived if the new one is archived too."""
+        with suppress(Archived):
+            self.add_file(source, digest, size)
+            self.probe_file(digest)
+            return
+        # Azure refuses some writes to an archived blob, and a new blob can inherit the tier of the one it replaces.
+        for _ in self._throttled(_pieces(source, digest)):  # Delete the stored copy only if the source is intact.
+            pass
+        self.remove_file(digest)
+        self.add_file(source, digest, size)
+        self.probe_file(digest)
+
+    def _put(self, content: bytes, digest: str) -> None:
         self.throttle(len(content))
-        with _translate_errors(name):
-            obstore.put(self._writer, f"{FILES}/{digest}", content, use_multipart=False)
+        self._client.put(f"{FILES}/{digest}", content)
         self._advance()
 
-    def read_file(self, digest: str, target: Path) -> None:
+    def probe_file(self, digest: str) -> None:
+        """Check that a file can be read, without downloading it. Raises FileNotFoundError or Archived."""
+        self._client.probe(f"{FILES}/{digest}")
+        self._advance()
+
+    def read_file(self, digest: str, target: Path, version: str | None = None) -> None:
         """Download a file to `target`, which only its owner can access. The caller must sync the directory.
 
         Raises Corrupted if the content does not match the digest, FileNotFoundError if the file is missing, or OSError.
         """
-        read = hashlib.sha256()
+        read, stored = hashlib.sha256(), self._client.get(f"{FILES}/{digest}", f"file {digest}", version)
 
         def received() -> Iterator[Buffer]:
-            for piece in obstore.get(self._store, f"{FILES}/{digest}").stream(min_chunk_size=PIECE):
+            for piece in stored.stream(min_chunk_size=PIECE):
                 read.update(piece)
                 self._advance()
                 yield piece
 
-        with _translate_errors(f"file {digest}"):
+        with translate_errors(f"file {digest}"):
             write_pieces(received(), target)
         if read.hexdigest() != digest:
             target.unlink()
@@ -213,8 +227,7 @@ class BackupStore:
 
         The grace period for its files starts with this move.
         """
-        with _translate_errors(f"backup {manifest.backup}"):
-            obstore.put(self._writer, f"{EXPIRED}/{manifest.backup}.json", dump(manifest))
+        self._client.put(f"{EXPIRED}/{manifest.backup}.json", dump(manifest))
         self.remove_manifest(manifest.backup)
 
     def forget_expired(self, name: str) -> None:
@@ -226,17 +239,15 @@ class BackupStore:
         self._remove(f"{FILES}/{digest}")
 
     def _remove(self, path: str) -> None:
-        with _translate_errors(path), suppress(FileNotFoundError):  # Another copier may have deleted it first.
-            obstore.delete(self._store, path)
+        self._client.delete(path)
         self._advance()
 
     def _manifests_in(self, directory: str) -> dict[str, datetime]:
-        written = {str(one["path"]).rpartition("/")[2]: one["last_modified"] for one in self._list(directory)}
-        return {name.removesuffix(".json"): at for name, at in written.items() if name.endswith(".json")}
+        return {name: one.written_at for key, one in self.objects(directory).items() if (name := backup_named_by(key))}
 
-    def _read(self, directory: str, name: str) -> Manifest:
-        with _translate_errors(f"backup {name}"):
-            stored = obstore.get(self._store, f"{directory}/{name}.json")
+    def _read(self, directory: str, name: str, version: str | None = None) -> Manifest:
+        stored = self._client.get(f"{directory}/{name}.json", f"backup {name}", version)
+        with translate_errors(f"backup {name}"):
             if stored.meta["size"] > BACKUP_MANIFEST.maximum:  # the library reads no more than this size
                 raise BadManifest(str(BACKUP_MANIFEST.exceeded(f"the manifest of backup {name}")))
             content = bytes(stored.bytes())
@@ -244,16 +255,15 @@ class BackupStore:
         try:
             found = load(content, f"backup {name}")
         except BadManifest as error:
-            raise BadManifest(f"The manifest of backup {name} is not valid: {error}") from error
+            raise type(error)(f"The manifest of backup {name} is not valid: {error}") from error
         if found.backup != name:
             raise BadManifest(f"The manifest of backup {name} belongs to backup {found.backup[:100]!r}.")
         return found
 
     def _list(self, directory: str) -> Iterator[Any]:
-        with _translate_errors(directory):
-            for page in obstore.list(self._store, directory):
-                self._advance()
-                yield from page
+        for page in self._client.pages(directory):
+            self._advance()
+            yield from page
 
     def _throttled(self, pieces: Iterator[bytes]) -> Iterator[bytes]:
         for piece in pieces:
@@ -269,144 +279,3 @@ def _pieces(source: Path, digest: str) -> Iterator[bytes]:
             yield piece
     if read.hexdigest() != digest:
         raise Corrupted(f"File {source.name} changed while it was being read.")
-
-
-class _translate_errors:
-    """Converts errors of the storage library to StoreFailed, with no credentials or signed URLs in the message."""
-
-    def __init__(self, what: str) -> None:
-        self._what = what
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
-        if isinstance(error, BaseError):
-            raise StoreFailed(
-                _failure(error), f"The storage request for {self._what} failed: {_summarize_error(error)}"
-            ) from None
-        if type(error).__name__ == "PanicException":  # This is not an Exception, and its text can quote a credential.
-            problem = (
-                f"The S3 client could not build the request for {self._what}. Check the credentials and the bucket's "
-                "settings."
-            )
-            raise StoreFailed(Failure.STORE_UNREACHABLE, problem) from None
-
-
-_FULL = re.compile(
-    r"status code: 507|QuotaExceeded|StorageFull|InsufficientStorage|No space left|"
-    rf"os error ({errno.ENOSPC}|{errno.EDQUOT})\b"
-)
-"""Matches the errors that mean the storage is full. S3 has no standard error code for this."""
-_DENIED = re.compile(
-    r"status code: 40[13]|AccessDenied|InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken"
-)
-
-
-def _failure(error: BaseError) -> Failure:
-    """Classify an error. The library has few exception types, so this also checks the text of the response."""
-    text = str(error).partition("\n\nDebug source")[0]
-    if _FULL.search(text):
-        return Failure.STORE_FULL
-    if isinstance(error, PermissionDeniedError | UnauthenticatedError) or _DENIED.search(text):
-        return Failure.ACCESS_DENIED
-    if "NoSuchBucket" in text:
-        return Failure.NO_BUCKET
-    if re.search(r"status code: 5\d\d", text):
-        return Failure.STORE_FAILING
-    return Failure.STORE_UNREACHABLE
-
-
-_ATTEMPTS = re.compile(r"Error performing (\w+) \S+ in [^\s,]+(?:, after .*? retry_timeout: \S+)? - ")
-"""Matches the URL and the retry details in an error, which would otherwise crowd out its cause."""
-_CAUSE = re.compile(r'(InvalidCertificate)\(\s*(\w+)|(?:message|error): "([^"]*)"|\b(TimedOut|IncompleteMessage)\b')
-"""Matches the cause of a connection failure, which appears only in the library's debug output."""
-
-
-def _summarize_error(error: BaseError) -> str:
-    """Return the useful part of an error, up to the end of the `Message` in the server's response.
-
-    The rest is dropped because S3 can echo the access key or the session token there. The library's debug output is
-    also dropped, except for the cause of a connection failure.
-    """
-    text, _, debug_output = str(error).partition("\n\nDebug source")
-    message = _ATTEMPTS.sub(r"\1: ", " ".join(text.partition("</Message>")[0].split()))
-    cause = _CAUSE.search(debug_output) if message.endswith("error sending request") else None
-    why = " ".join(filter(None, cause.groups())) if cause is not None else ""
-    return (f"{message}: {why}" if why else message)[:300]
-
-
-def open_store(
-    location: Location,
-    mounted: Path,
-    bytes_per_second: int | None = None,
-    patience: timedelta = REQUEST_TIMEOUT,
-    advance: Callable[[], None] = lambda: None,
-) -> BackupStore:
-    """Open the backup storage at `location`. `patience` is the time limit for each request.
-
-    For a bucket, `mounted` is the directory of the credentials Secret. Otherwise, it is the mount path of the PVC that
-    holds the backups. Raises OSError if the credentials cannot be read, and BadInput if a credential or a setting is
-    not valid.
-    """
-    rate_limit = RateLimit(bytes_per_second)
-    if location.bucket is None:
-        directory = mounted / location.prefix
-        if mounted.exists() and not directory.exists() and os.statvfs(mounted).f_flag & os.ST_RDONLY:
-            raise FileNotFoundError(f"The PVC has no backups under the prefix {location.prefix}.")
-        return BackupStore(LocalStore(directory, mkdir=True), rate_limit, advance)
-    region = bucket_settings.checked_region(location.region, location.endpoint)
-    options: dict[str, Any] = {"bucket": location.bucket, "region": region}
-    if location.endpoint is not None:
-        endpoint = bucket_settings.checked_endpoint(location.endpoint)
-        options |= {"endpoint": endpoint, "virtual_hosted_style_request": False}
-    if (mounted / bucket_settings.KEY_ID).exists():
-        _credentials(mounted)  # Read them now, so that the error for a missing key names that key.
-        options["credential_provider"] = lambda: _credentials(mounted)
-    elif not any(os.environ.get(name) for name in _WORKLOAD_IDENTITY_VARIABLES):
-        raise ValueError(
-            f"The pod has no bucket credentials: neither {bucket_settings.KEY_ID} in a Secret nor a workload identity."
-        )
-    is_plain = (location.endpoint or "").startswith("http://")
-    options["unsigned_payload"] = not is_plain  # TLS protects the payload, and signing would hash it a second time.
-    if location.server_side_encryption is not None:
-        options["server_side_encryption"] = location.server_side_encryption
-    if location.sse_kms_key_id is not None:
-        options["sse_kms_key_id"] = bucket_settings.checked_kms_key_id(location.sse_kms_key_id)
-    client: Any = {
-        "allow_http": is_plain,
-        "timeout": patience,
-        # An upload receives no data until it is complete, so a slow connection needs a long read timeout.
-        "read_timeout": patience / 2,
-    }
-    if (mounted / AUTHORITIES).exists():
-        client["root_certificate"] = bucket_settings.read_authorities(mounted / AUTHORITIES)
-    lock: dict[str, str] = {}
-    if location.object_lock_mode is not None:
-        options["checksum_algorithm"] = "SHA256"  # S3 requires a checksum for objects that it locks.
-        until = datetime.now(UTC) + timedelta(days=location.object_lock_days)
-        lock = {
-            "x-amz-object-lock-mode": location.object_lock_mode,
-            "x-amz-object-lock-retain-until-date": until.strftime("%Y-%m-%dT%H:%M:%SZ"),
-        }
-    options |= {"prefix": location.prefix or None, "retry_config": {"retry_timeout": patience / 4}}
-    store = S3Store(client_options=client, **options)
-    # Send the lock headers only with writes, because the library does not sign them in list requests.
-    locking: Any = {**client, "default_headers": lock}
-    writer = S3Store(client_options=locking, **options) if lock else None
-    return BackupStore(store, rate_limit, advance, writer)
-
-
-_WORKLOAD_IDENTITY_VARIABLES = (
-    "AWS_WEB_IDENTITY_TOKEN_FILE",
-    "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
-)
-"""The variables that cloud providers set in a pod with workload identity. The storage library reads them."""
-
-
-def _credentials(directory: Path) -> Any:
-    return {
-        **bucket_settings.read_credentials(directory),
-        "expires_at": datetime.now(UTC) + CREDENTIALS_REFRESH_INTERVAL,
-    }

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import TypeVar
 
 MAX_TRANSFERS = 4
-"""The number of concurrent transfers. Each keeps up to `object_store.PART` bytes in memory."""
+"""The number of concurrent transfers. Each keeps up to `store_client.PART` bytes in memory."""
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")

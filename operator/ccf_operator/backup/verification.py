@@ -32,6 +32,7 @@ from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.reading import Reading
+from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import Say, survey_whole
 from ccf_operator.stage.volume_check import check_volume
 
@@ -59,9 +60,16 @@ def verify_stored(store: BackupStore, backup: str, scratch: Path, say: Say) -> B
     return replace(describe_backup(manifest), verified=True)
 
 
-def verify_volume(volume: Path, generation: int, say: Say) -> BackupReport:
-    """Verify a generation's ledger on a copy of a volume, up to its last signature. Raises OSError."""
+def verify_volume(volume: Path, generation: int | None, say: Say) -> BackupReport:
+    """Verify a generation's ledger on a copy of a volume, up to its last signature. Raises OSError.
+
+    If `generation` is None, verify the generation that a restore would use.
+    """
     check_volume(volume)
+    if generation is None:
+        if (found := scan_volume(volume, say)).annotation is None:
+            return BackupReport(verified=False, problem=" ".join(found.problems))
+        generation = found.annotation.lineage[-1]
     try:
         lineage = read_lineage(ledger_directories(volume, recorded_lineage(volume, generation)))
     except FileNotFoundError as error:

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.backup.bucket_settings import KEY_ID, SECRET_KEY, TOKEN, checked_region, read_credentials
-from ccf_operator.backup.object_store import open_store
+from ccf_operator.backup.opening import open_store
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.model.user_text import BadInput
 from saved_forms import certificate_for, der, saved_text, seeded

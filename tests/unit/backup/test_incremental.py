@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.backup.verification import verify_stored
-from ccf_operator.contract.backup_report import BackupReport
+from ccf_operator.contract.backup_report import BackupReport, Failure
 from unit.backup.copies import NOON, chunk, copy, order, store_in, written_on
 from unit.ccf.written_service import WrittenService
 from unit.stage.volumes import silent
@@ -93,7 +93,7 @@ def test_another_ledger_with_the_same_names_has_no_base(service: WrittenService,
     with written_on(tmp_path / "other") as other:
         chunk(other)
         report = back_up(tmp_path, 1, "other")
-    assert report.sent_bytes == report.bytes > 0
+    assert report.failure is Failure.OTHER_BRANCH, "with a base, it would pass for the stored ledger"
 
 
 def test_a_manifest_that_was_tampered_with_is_no_base(service: WrittenService, tmp_path: Path) -> None:

@@ -12,7 +12,8 @@ from typing import ClassVar
 
 import pytest
 
-from ccf_operator.backup.object_store import StoreFailed, open_store
+from ccf_operator.backup.opening import open_store
+from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import Location
 
 ANSWER = (

@@ -1,0 +1,122 @@
+"""Reads an account key or a shared access signature (SAS) for Azure Blob Storage from a mounted Secret.
+
+The Azure portal offers a key, a SAS token, a SAS URL and a connection string next to each other, and users copy any of
+them into any key of the Secret. The form of a value therefore decides what it is. No error message contains a value.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from pathlib import Path
+from urllib.parse import unquote
+
+from ccf_operator.backup import mounted_secret
+from ccf_operator.backup.mounted_secret import RECREATE, named
+from ccf_operator.model.user_text import BadInput
+
+ACCOUNT, KEY, SAS_TOKEN = "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"
+CONNECTION_STRING = "AZURE_STORAGE_CONNECTION_STRING"
+
+_ACCOUNT_KEYS = (ACCOUNT, "AZURE_STORAGE_ACCOUNT_NAME")
+_CREDENTIAL_KEYS = (KEY, "AZURE_STORAGE_ACCOUNT_KEY", SAS_TOKEN, CONNECTION_STRING)
+_CONNECTION_SETTING = re.compile(
+    "(^|;)(AccountKey|AccountName|BlobEndpoint|DefaultEndpointsProtocol|SharedAccessSignature|UseDevelopmentStorage)=",
+    re.IGNORECASE,
+)
+
+
+@dataclass(frozen=True)
+class Credentials:
+    """Exactly one of `key` and `sas`, with the account and the endpoint if the Secret names them."""
+
+    key: str | None = field(default=None, repr=False)
+    sas: tuple[tuple[str, str], ...] | None = field(default=None, repr=False)
+    account: str | None = None
+    endpoint: str | None = None
+
+    @property
+    def expires_at(self) -> datetime | None:
+        """The expiry time of the SAS, or None if the token does not state one."""
+        try:
+            expiry = datetime.fromisoformat(dict(self.sas or ()).get("se", ""))
+        except ValueError:
+            return None
+        return expiry if expiry.tzinfo is not None else expiry.replace(tzinfo=UTC)
+
+
+def read_credentials(directory: Path) -> Credentials:
+    """Return the credentials in a mounted Secret. Raises BadInput if they are missing or not valid, or OSError."""
+    found = {key: _parse(text, key) for key, text in _values(directory, _CREDENTIAL_KEYS).items()}
+    if not found:
+        problem = f"The credentials Secret has no value for {KEY}, {SAS_TOKEN} or {CONNECTION_STRING}"
+        raise BadInput(problem, "Add one of these keys to the Secret")
+    if len({(one.key, one.sas) for one in found.values()}) > 1:
+        problem = f"The credentials Secret has different credentials in {' and '.join(found)}"
+        raise BadInput(problem, "Keep only one of these keys")
+    accounts = _values(directory, _ACCOUNT_KEYS) | {key: one.account for key, one in found.items() if one.account}
+    for key, account in accounts.items():
+        if not re.fullmatch("[a-z0-9]{3,24}", account):
+            problem = f"{named(key)} does not contain a valid storage account name"
+            raise BadInput(problem, "Use only the account's name, which has 3 to 24 lower-case letters and digits")
+    if len(set(accounts.values())) > 1:
+        problem = f"The credentials Secret names different storage accounts in {' and '.join(accounts)}"
+        raise BadInput(problem, "Correct one of these keys")
+    return replace(
+        next(iter(found.values())),
+        account=next(iter(accounts.values()), None),
+        endpoint=next((one.endpoint for one in found.values() if one.endpoint), None),
+    )
+
+
+def _values(directory: Path, keys: tuple[str, ...]) -> dict[str, str]:
+    """Return those of the keys that are not empty. No valid value has white space, but terminals wrap long ones."""
+    texts = {key: mounted_secret.value(directory, key) for key in keys if (directory / key).exists()}
+    return {key: value for key, text in texts.items() if (value := mounted_secret.unquoted("".join(text.split())))}
+
+
+def _parse(text: str, key: str) -> Credentials:
+    if _CONNECTION_SETTING.search(text):
+        return _parse_connection_string(text, key)
+    if url := re.fullmatch(r"https?://([^/?]+)[^?]*\?(.*)", text):
+        host = re.fullmatch(r"([a-z0-9]+)\.blob\.[a-z0-9.-]+", url[1])
+        account, endpoint = (host[1], f"https://{host[0]}") if host else (None, None)
+        return Credentials(sas=_sas(url[2], key), account=account, endpoint=endpoint)
+    is_key = re.fullmatch("[A-Za-z0-9+/]+={1,2}", text) or (key != SAS_TOKEN and "&" not in text)
+    return Credentials(key=_account_key(text, key)) if is_key else Credentials(sas=_sas(text, key))
+
+
+def _parse_connection_string(text: str, key: str) -> Credentials:
+    parts = (part.partition("=") for part in text.replace("&amp;", "&").split(";"))
+    settings = {name.lower(): value for name, _, value in parts}
+    account, endpoint = settings.get("accountname"), settings.get("blobendpoint")
+    if endpoint is None and account and (suffix := settings.get("endpointsuffix")):
+        endpoint = f"https://{account}.blob.{suffix}"
+    if not account and (host := re.match(r"https?://([a-z0-9]+)\.blob\.", endpoint or "")):
+        account = host[1]
+    if settings.get("accountkey"):
+        return Credentials(key=_account_key(settings["accountkey"], key), account=account, endpoint=endpoint)
+    if settings.get("sharedaccesssignature"):
+        return Credentials(sas=_sas(settings["sharedaccesssignature"], key), account=account, endpoint=endpoint)
+    fix = "Create the Secret again. Put the string in single quotes, because a shell cuts it at the first ';'"
+    raise BadInput(f"{named(key)} is a connection string without AccountKey or SharedAccessSignature", fix)
+
+
+def _account_key(text: str, key: str) -> str:
+    try:
+        # The storage library accepts only the canonical encoding.
+        return base64.b64encode(base64.b64decode(text, validate=True)).decode()
+    except ValueError:
+        raise BadInput(f"{named(key)} does not contain a complete account key in Base64", RECREATE) from None
+
+
+def _sas(text: str, key: str) -> tuple[tuple[str, str], ...]:
+    """Return the decoded parameters of a SAS. A `+` stays a `+`, because some tools print the signature unencoded."""
+    parts = [part.partition("=") for part in text.lstrip("?").replace("&amp;", "&").split("&") if part]
+    parameters = tuple((name, unquote(value)) for name, _, value in parts)
+    if not dict(parameters).get("sig") or not all(re.fullmatch("[a-z]+", name) for name, _ in parameters):
+        fix = "Create the Secret again. Put the token in single quotes, because a shell cuts it at the first '&'"
+        raise BadInput(f"{named(key)} does not contain a complete SAS token, with the parameter sig", fix)
+    return parameters

@@ -1,0 +1,79 @@
+"""Uploads objects to S3 with `Content-MD5`, and with the Object Lock headers only where S3 expects them."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from html import escape
+
+from ccf_operator.backup.s3_requests import SignedRequests, parse_xml, required_text
+from ccf_operator.backup.store_client import PARALLEL, PART
+from ccf_operator.backup.store_errors import StoreFailed
+
+
+class Md5Uploader:
+    """An `Uploader` for the objects under `prefix`. `headers` request the encryption and the lock of a new object."""
+
+    def __init__(self, requests: SignedRequests, prefix: str, headers: Mapping[str, str]) -> None:
+        self._requests, self._prefix, self._headers = requests, prefix, headers
+
+    def put(self, path: str, content: bytes, exclusive: bool) -> None:
+        """See `Uploader.put`."""
+        headers = {**self._headers, **_md5([content]), **({"if-none-match": "*"} if exclusive else {})}
+        try:
+            self._requests.send(path, "PUT", self._prefix + path, {}, headers, [content])
+        except StoreFailed as error:
+            if exclusive and error.status == 412:
+                raise FileExistsError(path) from None
+            raise
+
+    def put_parts(self, path: str, pieces: Iterator[bytes]) -> None:
+        """See `Uploader.put_parts`."""
+        key = self._prefix + path
+        _, created = self._requests.send(path, "POST", key, {"uploads": ""}, self._headers)
+        upload = {"uploadId": required_text(path, parse_xml(path, created), "UploadId")}
+
+        def send_part(number: int, part: Sequence[bytes]) -> str:
+            headers, _ = self._requests.send(path, "PUT", key, upload | {"partNumber": str(number)}, _md5(part), part)
+            return f"<Part><PartNumber>{number}</PartNumber><ETag>{escape(headers.get('etag', ''))}</ETag></Part>"
+
+        try:
+            sent: list[str] = []
+            sending: deque[Future[str]] = deque()
+            with ThreadPoolExecutor(PARALLEL, thread_name_prefix="part") as pool:
+                for number, part in enumerate(_parts(pieces), 1):
+                    sending.append(pool.submit(send_part, number, part))
+                    if len(sending) == PARALLEL:
+                        sent.append(sending.popleft().result())
+                sent += (one.result() for one in sending)
+            document = f'<CompleteMultipartUpload xmlns="{_NAMESPACE}">{"".join(sent)}</CompleteMultipartUpload>'
+            self._requests.send(path, "POST", key, upload, {}, [document.encode()])
+        except Exception:
+            with suppress(StoreFailed):
+                self._requests.send(path, "DELETE", key, upload, {})
+            raise
+
+
+_NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/"
+
+
+def _parts(pieces: Iterator[bytes]) -> Iterator[list[bytes]]:
+    part: list[bytes] = []
+    for piece in pieces:
+        part.append(piece)
+        if sum(map(len, part)) >= PART:
+            yield part
+            part = []
+    if part:
+        yield part
+
+
+def _md5(pieces: Sequence[bytes]) -> dict[str, str]:
+    digest = hashlib.md5(usedforsecurity=False)
+    for piece in pieces:
+        digest.update(piece)
+    return {"content-md5": base64.b64encode(digest.digest()).decode()}

@@ -1,0 +1,198 @@
+"""Sends requests for single objects to backup storage, and works around the optional features that a server lacks."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Protocol
+
+import obstore
+from obstore.exceptions import AlreadyExistsError, GenericError
+
+from ccf_operator.backup.store_errors import StoreFailed, error_code, translate_errors
+from ccf_operator.contract.backup_report import Failure
+
+if TYPE_CHECKING:
+    from obstore import GetOptions, GetResult, ObjectMeta
+    from obstore.store import ObjectStore as AnyStore
+
+PART = 8 << 20
+"""The size in bytes of one part of an upload. Together with `PARALLEL`, it limits the copier's memory use."""
+PARALLEL = 4
+
+
+class Uploader(Protocol):
+    """One way to write objects. An object becomes visible only when it is complete. Both methods raise StoreFailed."""
+
+    def put(self, path: str, content: bytes, exclusive: bool) -> None:
+        """Write a small object. If `exclusive` is true, raise FileExistsError instead of replacing an object."""
+        ...
+
+    def put_parts(self, path: str, pieces: Iterator[bytes]) -> None:
+        """Write a large object. If `pieces` raises an exception, store nothing."""
+        ...
+
+
+class LibraryUploader:
+    """Writes objects with the storage library. `connect` is called before the first upload."""
+
+    def __init__(self, connect: Callable[[], AnyStore]) -> None:
+        self._connect = connect
+
+    @cached_property
+    def _store(self) -> AnyStore:
+        return self._connect()
+
+    def put(self, path: str, content: bytes, exclusive: bool) -> None:
+        """See `Uploader.put`."""
+        with translate_errors(path):
+            try:
+                obstore.put(
+                    self._store, path, content, mode="create" if exclusive else "overwrite", use_multipart=False
+                )
+            except AlreadyExistsError:
+                if exclusive:
+                    raise FileExistsError(path) from None
+                raise  # The library reports every response with the status 409 in this way.
+
+    def put_parts(self, path: str, pieces: Iterator[bytes]) -> None:
+        """See `Uploader.put_parts`."""
+        with translate_errors(path):
+            obstore.put(self._store, path, pieces, use_multipart=True, chunk_size=PART, max_concurrency=PARALLEL)
+
+
+@dataclass(frozen=True)
+class Version:
+    """An earlier version of an object in a versioned bucket, which a deletion or a later upload hides."""
+
+    path: str
+    id: str
+
+
+class StoreClient:
+    """The objects under one prefix. Every method raises StoreFailed if a request fails. This class is thread-safe.
+
+    `uploaders` are the ways to write, best first. If the server rejects one, the client uses the next from then on.
+    `earlier_versions` returns the hidden versions of the objects whose paths start with its argument, newest first.
+    """
+
+    def __init__(
+        self,
+        store: AnyStore,
+        uploaders: Sequence[Uploader] = (),
+        earlier_versions: Callable[[str], list[Version]] = lambda _start: [],
+    ) -> None:
+        self._store, self._uploaders = store, uploaders or [LibraryUploader(lambda: store)]
+        self.earlier_versions = earlier_versions
+
+    def pages(self, directory: str) -> Iterator[Sequence[ObjectMeta]]:
+        """List the objects in a directory."""
+        with translate_errors(f"the list of objects in {directory}/"):
+            yield from obstore.list(self._store, directory)
+
+    def directories(self, path: str) -> Sequence[str]:
+        """Return the paths of the directories in the directory `path`, which is empty for the prefix itself."""
+        with translate_errors(f"the list of directories in {f'{path}/' if path else 'the location'}"):
+            return obstore.list_with_delimiter(self._store, path or None)["common_prefixes"]
+
+    def get(self, path: str, what: str, version: str | None = None) -> GetResult:
+        """Start to read an object. `what` names it in errors. Raises FileNotFoundError or Archived."""
+        with translate_errors(what):
+            return self._get(path, {"version": version} if version is not None else {})
+
+    def probe(self, path: str) -> None:
+        """Check that an object can be read, without a download. Raises FileNotFoundError or Archived.
+
+        A HEAD request would succeed for an archived object, and its errors have no code.
+        """
+        with translate_errors(path):
+            try:
+                self._get(path, {"range": (0, 1)}).bytes()
+            except GenericError as error:
+                # The server ignores ranges, or the object is empty.
+                if not re.search("non-partial response|status code: 416|Invalid range|Wanted range", str(error)):
+                    raise
+
+    def _get(self, path: str, options: GetOptions) -> GetResult:
+        try:
+            return obstore.get(self._store, path, options=options)
+        except FileNotFoundError as error:
+            code = error_code(str(error))
+        if code not in ("NoSuchKey", "NoSuchVersion", "BlobNotFound"):
+            # A missing bucket or a wrong endpoint also gives the status 404, but then a listing fails too.
+            next(iter(obstore.list(self._store, f"{path}.absent")), None)
+        raise FileNotFoundError(f"The backup storage has no object {path}.")
+
+    def put(self, path: str, content: bytes) -> None:
+        """Write a small object, or replace it."""
+        self._upload(lambda uploader: uploader.put(path, content, exclusive=False))
+
+    def put_parts(self, path: str, pieces: Callable[[], Iterator[bytes]]) -> None:
+        """Write a large object, or replace it. `pieces` is called once for each attempt."""
+        self._upload(lambda uploader: uploader.put_parts(path, pieces()))
+
+    def create(self, path: str, content: bytes) -> None:
+        """Write a small object. Raises FileExistsError instead of replacing one.
+
+        Some servers reject a conditional write, and others ignore the condition, so this first checks that the object
+        is absent. On such servers, two clients that create one path at the same moment can both succeed.
+        """
+        if self._exists(path):
+            raise FileExistsError(path)
+
+        def write(uploader: Uploader) -> None:
+            try:
+                uploader.put(path, content, exclusive=True)
+            except StoreFailed as error:
+                if error.failure is not Failure.REQUEST_REJECTED:
+                    raise
+                uploader.put(path, content, exclusive=False)
+
+        try:
+            self._upload(write)
+        except FileExistsError:
+            # If a response was lost, the repeated request conflicts with the object that the first one wrote.
+            if not self._has_content(path, content):
+                raise
+
+    def _exists(self, path: str) -> bool:
+        try:
+            self.probe(path)
+        except FileNotFoundError:
+            return False
+        except StoreFailed as error:
+            if error.failure not in (Failure.ACCESS_DENIED, Failure.OBJECT_ARCHIVED):
+                raise
+            # S3 denies the read of a missing object to a client that may list only a part of the bucket.
+            return any(one["path"] == path for page in self.pages(path.rpartition("/")[0]) for one in page)
+        return True
+
+    def _has_content(self, path: str, content: bytes) -> bool:
+        try:
+            stored = self.get(path, path)
+        except FileNotFoundError:
+            why = f"The storage reported a conflict for {path}, but the object does not exist."
+            raise StoreFailed(Failure.STORE_FAILING, why) from None
+        with translate_errors(path):
+            return stored.meta["size"] == len(content) and bytes(stored.bytes()) == content
+
+    def delete(self, path: str) -> None:
+        """Delete an object if it exists."""
+        with translate_errors(path), suppress(FileNotFoundError):  # Another copier may have deleted it first.
+            obstore.delete(self._store, path)
+
+    def _upload(self, write: Callable[[Uploader], None]) -> None:
+        uploaders = self._uploaders
+        for index, uploader in enumerate(uploaders):
+            try:
+                write(uploader)
+            except StoreFailed as error:
+                if error.failure is not Failure.REQUEST_REJECTED or uploader is uploaders[-1]:
+                    raise
+            else:
+                if index:
+                    self._uploaders = uploaders[index:]
+                return

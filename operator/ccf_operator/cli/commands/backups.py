@@ -7,19 +7,35 @@ import json
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Any
-from urllib.parse import urlsplit
 
 import typer
 from rich.table import Table
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
+from ccf_operator.cli.backup_address import (
+    ADDRESSES,
+    SNAPSHOT,
+    Endpoint,
+    ListingOptions,
+    ProxySecret,
+    ProxyUrl,
+    Region,
+    Secret,
+    ServiceAccount,
+    StorageAccount,
+    VirtualHosted,
+    check_unused_options,
+    location,
+)
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
+from ccf_operator.cli.location_view import print_listing
 from ccf_operator.cli.manifest_file import read_objects
 from ccf_operator.cli.network import load
 from ccf_operator.cli.options import DryRun, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import message_console, write
 from ccf_operator.cli.tolerant_reading import read_spec, read_status
+from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.model import labels
@@ -27,32 +43,16 @@ from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 _RESOURCE = f"{labels.BACKUP_PLURAL}.{labels.GROUP}"
 _POLL_SECONDS = 1.0
+_NO_OBJECTS = "No backups found. To list the backups at a storage location, add --from ADDRESS."
 
-_ADDRESS = "s3://BUCKET[/PREFIX], pvc://PVC[/PREFIX]"
-_SNAPSHOT = "volumesnapshot://"
 To = Annotated[
-    str, typer.Option("--to", metavar="ADDRESS", help=f"Destination of the backup: {_ADDRESS}, or {_SNAPSHOT}[CLASS].")
+    str, typer.Option("--to", metavar="ADDRESS", help=f"Destination of the backup: {ADDRESSES}, or {SNAPSHOT}[CLASS].")
 ]
 From = Annotated[
-    str, typer.Option("--from", metavar="ADDRESS", help=f"Location of the backup: {_ADDRESS}, or {_SNAPSHOT}NAME.")
+    str, typer.Option("--from", metavar="ADDRESS", help=f"Location of the backup: {ADDRESSES}, or {SNAPSHOT}NAME.")
 ]
-Endpoint = Annotated[
-    str | None,
-    typer.Option("--endpoint", metavar="URL", help="URL of the S3-compatible object storage. The default is AWS."),
-]
-Region = Annotated[
-    str | None, typer.Option("--region", metavar="NAME", help="Region of the bucket. The default is us-east-1.")
-]
-Secret = Annotated[
-    str | None, typer.Option("--secret", metavar="NAME", help="Secret that contains the bucket credentials.")
-]
-ServiceAccount = Annotated[
-    str | None,
-    typer.Option(
-        "--service-account",
-        metavar="NAME",
-        help="ServiceAccount that receives bucket credentials through workload identity. Use it instead of --secret.",
-    ),
+ListedLocation = Annotated[
+    str | None, typer.Option("--from", metavar="ADDRESS", help=f"Location to list instead: {ADDRESSES}.")
 ]
 NewName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the CCFNetwork to create.")]
 Manifest = Annotated[
@@ -67,7 +67,9 @@ Manifest = Annotated[
 BackupName = Annotated[str, typer.Argument(metavar="BACKUP", help="Name of the CCFBackup.")]
 Which = Annotated[
     str | None,
-    typer.Option("--backup", metavar="NAME", help="Name of the backup to restore. The default is the newest."),
+    typer.Option(
+        "--backup", metavar="NAME", help="Name of the backup to restore. The default reaches furthest in the ledger."
+    ),
 ]
 
 
@@ -78,8 +80,12 @@ async def backup(
     to: To,
     endpoint: Endpoint = None,
     region: Region = None,
+    virtual_hosted: VirtualHosted = False,
+    storage_account: StorageAccount = None,
     secret: Secret = None,
     service_account: ServiceAccount = None,
+    proxy: ProxyUrl = None,
+    proxy_secret: ProxySecret = None,
     dry_run: DryRun = False,
     output: Output = Format.TEXT,
 ) -> None:
@@ -89,11 +95,32 @@ async def backup(
     cluster, the destination must be outside of it.
     """
     network = await load(kubectl, name)
-    if to.startswith(_SNAPSHOT):
-        class_name = to.removeprefix(_SNAPSHOT)
+    if to.startswith(SNAPSHOT):
+        check_unused_options(
+            to,
+            endpoint=endpoint,
+            region=region,
+            secret=secret,
+            service_account=service_account,
+            virtual_hosted=virtual_hosted,
+            storage_account=storage_account,
+            proxy=proxy,
+            proxy_secret=proxy_secret,
+        )
+        class_name = to.removeprefix(SNAPSHOT)
         destination = {"volumeSnapshot": {"className": class_name} if class_name else {}}
     else:
-        destination = location(to, endpoint, secret, service_account, region)
+        destination = location(
+            to,
+            endpoint,
+            secret,
+            service_account,
+            region,
+            virtual_hosted=virtual_hosted,
+            storage_account=storage_account,
+            proxy=proxy,
+            proxy_secret=proxy_secret,
+        )
     manifest = {
         "apiVersion": labels.API_VERSION,
         "kind": labels.BACKUP_KIND,
@@ -132,8 +159,23 @@ async def verify_backup(kubectl: Kubectl, name: BackupName, output: Output = For
 
 
 @on_cluster
-async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
-    """List the backups in the namespace."""
+async def backups(
+    kubectl: Kubectl, options: ListingOptions, source: ListedLocation = None, output: Output = Format.TEXT
+) -> None:
+    """List the backups in the namespace or at a storage location.
+
+    With --from, the command needs no CCFBackup or CCFNetwork and changes nothing at the location. It shows the branches
+    of the ledger, unreadable objects, and the backup that a restore would use. For an address without a prefix, it
+    shows the prefixes that have backups.
+
+    The plugin reads object storage from your computer. For a PVC, --service-account, --proxy with --secret, a Service's
+    endpoint (*.svc) or any pod option, it runs a pod in the namespace instead, and then deletes the pod.
+    """
+    if source is not None:
+        await _list_location(kubectl, source, options, output)
+        return
+    if options != ListingOptions():
+        raise Failure(Exit.USAGE, "The options for a storage location require --from.", "Add --from ADDRESS.")
     try:
         items = json.loads(await kubectl.run("get", _RESOURCE, "--output", "json"))["items"]
     except KubectlFailed as error:
@@ -149,7 +191,22 @@ async def backups(kubectl: Kubectl, output: Output = Format.TEXT) -> None:
         ]
         reached = [str(value) if value is not None else "-" for value in (status.tx_id, status.bytes)]
         table.add_row(one["metadata"]["name"], one["spec"]["network"], *conditions, *reached)
-    message_console(output).print(table if items else "No backups found.")
+    message_console(output).print(table if items else _NO_OBJECTS, soft_wrap=not items)
+
+
+async def _list_location(kubectl: Kubectl, address: str, options: ListingOptions, output: Format) -> None:
+    # This module imports the storage library, which no other command needs.
+    from ccf_operator.cli.location_listing import cancelled_by_termination, read_listing
+
+    with cancelled_by_termination():
+        listing = await read_listing(kubectl, address, options)
+    if output is Format.TEXT:
+        print_listing(message_console(output), listing, address)
+    else:
+        write(listing.model_dump(mode="json", by_alias=True, exclude={"error", "failure"}), output)
+    if not listing.backups and any(one.problem is not Problem.FOREIGN for one in listing.skipped):
+        why = "The location has backup manifests, but none of them is readable."
+        raise Failure(Exit.REFUSED, why, "Fix the problems that the listing shows, or use another location.")
 
 
 @on_cluster
@@ -160,8 +217,12 @@ async def restore(
     source: From,
     endpoint: Endpoint = None,
     region: Region = None,
+    virtual_hosted: VirtualHosted = False,
+    storage_account: StorageAccount = None,
     secret: Secret = None,
     service_account: ServiceAccount = None,
+    proxy: ProxyUrl = None,
+    proxy_secret: ProxySecret = None,
     which: Which = None,
     dry_run: DryRun = False,
 ) -> None:
@@ -171,10 +232,31 @@ async def restore(
     the service.
     """
     network = _new_network(name, manifest)
-    if source.startswith(_SNAPSHOT):
-        place = {"volumeSnapshot": {"name": source.removeprefix(_SNAPSHOT)}}
+    if source.startswith(SNAPSHOT):
+        check_unused_options(
+            source,
+            endpoint=endpoint,
+            region=region,
+            secret=secret,
+            service_account=service_account,
+            virtual_hosted=virtual_hosted,
+            storage_account=storage_account,
+            proxy=proxy,
+            proxy_secret=proxy_secret,
+        )
+        place = {"volumeSnapshot": {"name": source.removeprefix(SNAPSHOT)}}
     else:
-        place = location(source, endpoint, secret, service_account, region)
+        place = location(
+            source,
+            endpoint,
+            secret,
+            service_account,
+            region,
+            virtual_hosted=virtual_hosted,
+            storage_account=storage_account,
+            proxy=proxy,
+            proxy_secret=proxy_secret,
+        )
     network["spec"]["restore"] = {"source": place, **({"backup": which} if which else {})}
     if dry_run:
         write(network, Format.YAML)
@@ -213,28 +295,6 @@ def _new_network(name: str, manifest: Path) -> dict[str, Any]:
         f"File {manifest} does not contain exactly one CCFNetwork.",
         "Provide the manifest of a single network.",
     )
-
-
-def location(
-    address: str, endpoint: str | None, secret: str | None, service_account: str | None, region: str | None = None
-) -> dict[str, Any]:
-    """Convert a backup address into its form in a manifest. Raises Failure if it or the credentials are invalid."""
-    parts = urlsplit(address)
-    prefix = {"prefix": parts.path.strip("/")} if parts.path.strip("/") else {}
-    if parts.scheme == "pvc" and parts.netloc:
-        return {"persistentVolumeClaim": {"claimName": parts.netloc}, **prefix}
-    if parts.scheme != "s3" or not parts.netloc:
-        raise Failure(
-            Exit.USAGE,
-            f"{address!r} is not a valid backup address.",
-            f"Use one of these forms: {_ADDRESS}, or {_SNAPSHOT}NAME",
-        )
-    if (secret is None) == (service_account is None):
-        fix = "Use --secret NAME for a Secret with the credentials, or --service-account NAME for workload identity."
-        raise Failure(Exit.USAGE, "A bucket requires exactly one of --secret and --service-account.", fix)
-    who = {"credentialsSecretRef": {"name": secret}} if secret else {"serviceAccountName": service_account}
-    where = {name: value for name, value in (("endpoint", endpoint), ("region", region)) if value}
-    return {"s3": {"bucket": parts.netloc, **who, **where}, **prefix}
 
 
 async def _follow(kubectl: Kubectl, name: str, output: Format) -> CCFBackupStatus:

@@ -1,17 +1,21 @@
-"""A copy on a volume: made, read back, and restored, by pods that kubelets run."""
+"""Backups to Azure Blob Storage and to a volume are taken, verified and restored by pods that kubelets run."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from e2e.cluster.layout import HOST_ADDRESS
 from e2e.harness.cli_user import prepare_cli_user
-from e2e.harness.network import Network
+from e2e.harness.faults import OwnCluster
+from e2e.harness.network import Network, Setting
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from e2e.harness.waiting import eventually
+from integration.azurite import ACCOUNT, CONTAINER, KEY, Azurite, serving_azurite
 
 STORE = {
     "apiVersion": "v1",
@@ -21,7 +25,43 @@ STORE = {
 }
 
 
-@pytest.mark.quick
+@pytest.fixture
+def azurite(setting: Setting, tmp_path: Path) -> Iterator[Azurite]:
+    """Azurite on this machine's end of the link to the test cluster."""
+    if not isinstance(setting.faults, OwnCluster):
+        pytest.skip("only the pods of the local test cluster can reach a server on this machine")
+    with serving_azurite(tmp_path, HOST_ADDRESS) as running:
+        yield running
+
+
+def test_a_network_is_restored_from_azurite_after_its_volumes_are_deleted(
+    governed: NewNetwork, azurite: Azurite, tmp_path: Path
+) -> None:
+    bank = governed(nodes=1)
+    bank.writer.wait_for_more()
+    bank.stop()
+    bank.write()
+    keys = {"AZURE_STORAGE_ACCOUNT": ACCOUNT, "AZURE_STORAGE_KEY": KEY}
+    bank.kubectl.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "stringData": keys})
+    place = (f"az://{CONTAINER}", "--endpoint", azurite.endpoint, "--secret", "keys")
+    at = prepare_cli_user(bank, tmp_path)
+    made = json.loads(at.ccf("backup", bank.name, "--to", *place, "-o", "json"))
+    read = json.loads(at.ccf("verify-backup", made["backup"], "-o", "json"))
+    assert read["verifiedAt"] > made["verifiedAt"]
+    first_key, volumes = bank.status()["service"]["publicKey"], bank.volumes()
+
+    bank.delete()
+    bank.kubectl.delete("pvc", volumes)
+    bank.kubectl.delete("ccfbackup", [made["backup"]])
+    assert bank.kubectl.list("pvc") == []
+
+    (tmp_path / "bank.json").write_text(json.dumps(bank.manifest()))
+    at.ccf("restore", bank.name, "-f", str(tmp_path / "bank.json"), "--from", *place)
+    _open_restored(bank)
+    assert bank.status()["service"]["firstPublicKey"] == first_key
+
+
+@pytest.mark.extended
 def test_a_backup_holds_the_last_write_and_comes_back_under_another_name(
     governed: NewNetwork, network: NewNetwork, tmp_path: Path
 ) -> None:

@@ -68,6 +68,7 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     }
     (tmp_path / "bank.yaml").write_text(json.dumps(manifest))
 
+    [listing] = page.section("List the stored backups")
     delete, restore, *recovery = page.section("Restore a backup")
     await follow(delete)
     await world.watch.until("the end of the network", lambda s: s.gone)
@@ -75,6 +76,7 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     terminal.run(
         "kubectl create secret generic backup-keys " + " ".join(f"--from-literal={k}={v}" for k, v in KEYS.items())
     )
+    assert await names_a_backup(await follow(listing))
     (tmp_path / "elsewhere").mkdir()
     async with living(fresh_control_plane, "default", tmp_path / "elsewhere", world.consortium.members) as elsewhere:
         await elsewhere.provide()

@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.backup.object_store import BackupStore, open_store
+from ccf_operator.backup.object_store import BackupStore
+from ccf_operator.backup.opening import open_store
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.model import labels
 from integration.backups import CHUNKS_OF_10

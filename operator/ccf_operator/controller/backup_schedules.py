@@ -6,26 +6,43 @@ changes.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import partial
 
-from ccf_operator.api.backup import CCFBackupStatus
-from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
+from pydantic import ValidationError
+
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleReason
+from ccf_operator.api.obstacle_status import ObstacleReason
+from ccf_operator.controller.backups import backup_record
+from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import is_deleting, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.observer import Clock
-from ccf_operator.domain.backups.schedules import BackupRecord, ScheduleView, decide_schedule, record_refusal
-from ccf_operator.kube.errors import Forbidden, KubeError, Unavailable
+from ccf_operator.domain.backups.records import BackupRecord
+from ccf_operator.domain.backups.schedule_health import Problem
+from ccf_operator.domain.backups.schedule_metrics import measure_schedule, measure_unreadable_schedule
+from ccf_operator.domain.backups.schedules import ScheduleView, decide_schedule, record_failed_deletion, record_refusal
+from ccf_operator.domain.presentation.obstacles import explain_refusal
+from ccf_operator.kube.errors import Conflict, Forbidden, KubeError, NotFound, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, volume_snapshot_view
-from ccf_operator.model import logs
+from ccf_operator.kube.refusal_reasons import reason_of
+from ccf_operator.model import labels, logs
 from ccf_operator.render.scheduled_backup import scheduled_backup
 
+SHORTEST_WAIT = 1.0
+"""The shortest interval between two reconciles of an unchanged schedule, in seconds."""
 LONGEST_WAIT = 60.0
 """The longest interval between two reconciles of a schedule, in seconds."""
 WITHHELD_WAIT = 2.0
 """Seconds between two checks of the CRD while a problem with it prevents schedules from being reconciled."""
+
+_MAY_NOT_PRUNE = (
+    "Expired backups were not deleted, because the operator does not have permission to delete VolumeSnapshots. To "
+    "allow it, set the chart value pruneVolumeSnapshots."
+)
 
 _log = logs.get(__name__)
 
@@ -36,6 +53,7 @@ class BackupSchedules:
 
     gateway: Gateway
     clock: Clock
+    metrics: Metrics = field(default_factory=Metrics)
     withheld: Callable[[], str | None] = lambda: None
     """Returns the problem with the CCFBackupSchedule CRD, or None if there is none.
 
@@ -44,9 +62,23 @@ class BackupSchedules:
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("schedule"))
 
     def on_schedule(self, raw: Raw) -> None:
-        """Handle a CCFBackupSchedule that exists or has changed. A change of the status alone is ignored."""
+        """Handle a CCFBackupSchedule that exists or has changed. A change of the status updates only its metrics."""
+        if is_deleting(raw):
+            self.schedule_gone(raw)
+            return
         key = ObjectKey.of(raw)
+        try:
+            values = measure_schedule(*_parse(raw), self._created_at(raw))
+        except ValidationError:  # The worker logs the error.
+            values = measure_unreadable_schedule(suspended=bool(raw["spec"].get("suspend")))
+        self.metrics.schedule_measured(*key, raw["spec"]["network"], values)
         self._tasks.start_or_wake(key, lambda: self._worker(key), fingerprint=raw["metadata"].get("generation", 0))
+
+    def schedule_gone(self, raw: Raw) -> None:
+        """Handle the deletion of a CCFBackupSchedule."""
+        key = ObjectKey.of(raw)
+        self.metrics.schedule_gone(*key)
+        self._tasks.wake(key.namespace, key.name)
 
     def on_backup(self, raw: Raw) -> None:
         """Wake the schedule of a CCFBackup that has changed."""
@@ -71,45 +103,68 @@ class BackupSchedules:
             return WITHHELD_WAIT
         raw = await self.gateway.get_backup_schedule(namespace, name)
         if raw is None or raw["metadata"]["uid"] != uid or is_deleting(raw):
+            self.metrics.schedule_gone(namespace, name, uid)  # A restarted watch may have missed the deletion.
             return None
-        spec = CCFBackupScheduleSpec.model_validate(raw["spec"])
-        now = self.clock()
-        view = ScheduleView(
+        view = await self._observe(raw)
+        plan = decide_schedule(view)
+        if plan.make is not None:
+            try:
+                await self.gateway.create(scheduled_backup(namespace, name, view.spec, plan.make))
+            except KubeError as error:
+                reason = reason_of(error)
+                if isinstance(error, Unavailable) and reason is not ObstacleReason.WEBHOOK_FAILED:
+                    raise
+                why = explain_refusal(f"{labels.BACKUP_KIND} {plan.make}", namespace, reason, error.message, view.now)
+                plan = record_refusal(view, plan, why)
+        if (problem := await self._delete_all(namespace, plan.delete)) is not None:
+            plan = record_failed_deletion(view, plan, problem)
+        if plan.status != view.status:
+            try:
+                await self.gateway.write_backup_schedule_status(raw, to_wire(plan.status))
+            except (Conflict, NotFound):  # The schedule changed or was deleted during the reconcile.
+                return SHORTEST_WAIT
+        if problem is not None and problem.reason == ScheduleReason.RETENTION_REFUSED:
+            await self.gateway.publish_event(raw, reason=problem.reason, note=problem.message, warning=True, key="")
+        next_at = plan.status.next_at
+        until = (next_at - self.clock()).total_seconds() if next_at is not None else LONGEST_WAIT
+        return min(LONGEST_WAIT, max(SHORTEST_WAIT, until))
+
+    async def _observe(self, raw: Raw) -> ScheduleView:
+        namespace, name, _ = ObjectKey.of(raw)
+        spec, status = _parse(raw)
+        network = await self.gateway.get_network(namespace, spec.network)
+        return ScheduleView(
             name=name,
-            created_at=moment(raw["metadata"].get("creationTimestamp")) or now,
+            created_at=self._created_at(raw),
             spec=spec,
-            status=CCFBackupScheduleStatus.model_validate(raw.get("status") or {}),
+            status=status,
             backups=tuple(
-                _record(one)
+                backup_record(one)
                 for one in await self.gateway.list_backups(namespace)
                 if (one["spec"].get("schedule") or {}).get("name") == name
             ),
-            now=now,
+            now=self.clock(),
+            network_exists=network is not None,
         )
-        plan = decide_schedule(view)
-        status = plan.status
-        if plan.make is not None:
+
+    def _created_at(self, raw: Raw) -> datetime:
+        return moment(raw["metadata"].get("creationTimestamp")) or self.clock()
+
+    async def _delete_all(self, namespace: str, backups: Iterable[BackupRecord]) -> Problem | None:
+        """Delete the backups until one cannot be deleted, and return that problem.
+
+        Backups with a VolumeSnapshot come last. The operator may lack permission to delete VolumeSnapshots, and that
+        must not prevent the deletion of the other backups.
+        """
+        for one in sorted(backups, key=lambda one: (one.status.snapshot_source is not None, one.time)):
             try:
-                await self.gateway.create(scheduled_backup(namespace, name, spec, plan.make))
-            except Unavailable:
-                raise
-            except KubeError as error:
-                status = record_refusal(view, plan, str(error))
-        if status != view.status:
-            await self.gateway.write_backup_schedule_status(namespace, name, uid, to_wire(status))
-        try:
-            # Delete backups with a VolumeSnapshot last. The operator may lack permission to delete VolumeSnapshots, and
-            # that error must not prevent the deletion of the other backups.
-            for one in sorted(plan.delete, key=lambda one: one.status.snapshot_source is not None):
                 await self._delete(namespace, one)
-        except Forbidden:
-            note = (
-                "Expired backups were not deleted, because the operator does not have permission to delete "
-                "VolumeSnapshots. To allow it, set the chart value pruneVolumeSnapshots."
-            )
-            await self.gateway.publish_event(raw, reason="RetentionRefused", note=note, warning=True, key="")
-        until = (status.next_at - now).total_seconds() if status.next_at is not None else LONGEST_WAIT
-        return min(LONGEST_WAIT, max(1.0, until))
+            except KubeError as error:
+                if isinstance(error, Forbidden) and one.status.snapshot_source is not None:
+                    return Problem(ScheduleReason.RETENTION_REFUSED, _MAY_NOT_PRUNE, one.name)
+                why = f"The operator could not delete the expired CCFBackup {one.name}: {error}"
+                return Problem(ScheduleReason.RETENTION_FAILED, why, one.name)
+        return None
 
     async def _delete(self, namespace: str, backup: BackupRecord) -> None:
         """Delete an expired CCFBackup and its VolumeSnapshot, if it has one.
@@ -124,9 +179,6 @@ class BackupSchedules:
         await self.gateway.delete_backup(namespace, backup.name, backup.uid)
 
 
-def _record(raw: Raw) -> BackupRecord:
-    metadata = raw["metadata"]
-    created = moment(metadata.get("creationTimestamp"))
-    assert created is not None, "the API server always sets creationTimestamp"
-    status = CCFBackupStatus.model_validate(raw.get("status") or {})
-    return BackupRecord(metadata["name"], str(metadata["uid"]), created, status)
+def _parse(raw: Raw) -> tuple[CCFBackupScheduleSpec, CCFBackupScheduleStatus]:
+    status = CCFBackupScheduleStatus.model_validate(raw.get("status") or {})
+    return CCFBackupScheduleSpec.model_validate(raw["spec"]), status

@@ -13,30 +13,42 @@ from datetime import datetime, timedelta
 from functools import partial
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
+from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import version_or_none
+from ccf_operator.controller.helper_pod_creation import create_helper_pod
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
-from ccf_operator.domain.backups.conditions import is_finished
-from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
-from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, record_refusal
-from ccf_operator.domain.backups.plan import BackupEffect, BackupView, StartCopier, StartVerifier, TakeSnapshot
-from ccf_operator.domain.backups.schedules import verified_backup
+from ccf_operator.domain.backups.incremental import trusted_manifest
+from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, is_busy, record_refusal
+from ccf_operator.domain.backups.origin import has_started, origin_of
+from ccf_operator.domain.backups.plan import (
+    BackupEffect,
+    BackupView,
+    StartCopier,
+    StartFinder,
+    StartVerifier,
+    TakeSnapshot,
+)
+from ccf_operator.domain.backups.records import BackupRecord, verification_results
 from ccf_operator.domain.backups.sources import primary_of, recovery_seqno
-from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.observation import PodView
-from ccf_operator.kube.errors import KubeError, Unavailable
+from ccf_operator.domain.presentation.obstacles import explain_refusal
+from ccf_operator.kube.errors import Conflict, KubeError, NotFound, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
-from ccf_operator.kube.parsing import pod_view, volume_snapshot_view
+from ccf_operator.kube.parsing import moment, pod_view, volume_snapshot_view
+from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels, logs, names
-from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, verifier_pod
+from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, finder_pod, verifier_pod
 
 EVERY_SECONDS = 2.0
 """Seconds between two reconciles of a backup that is being copied or verified."""
@@ -62,20 +74,21 @@ class Backups:
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
     _verifying: dict[str, str] = field(default_factory=dict)
     """Maps the UID of each backup that is being verified to the UID of its network."""
+    _postponed: dict[ObjectKey, str] = field(default_factory=dict)
+    """Maps each backup whose verification is postponed to the UID of its network."""
     _timers: dict[str, asyncio.TimerHandle] = field(default_factory=dict)
 
     def on_backup(self, raw: Raw) -> None:
         """Handle a listed, created or changed CCFBackup. Its worker starts only when work is due."""
         metadata = raw["metadata"]
-        spec, status = (
-            CCFBackupSpec.model_validate(raw["spec"]),
-            CCFBackupStatus.model_validate(raw.get("status") or {}),
-        )
-        if (verified := verified_backup(metadata["name"], status)) is not None:
-            self.metrics.backup_verified(metadata["uid"], metadata["namespace"], spec.network, verified)
+        backup = backup_record(raw)
+        if backup.is_verified:
+            self.metrics.backup_verified(metadata["namespace"], backup)
         else:
             self.metrics.backup_gone(metadata["uid"])
-        self._start_at(raw, due_at(spec, status, _verify_request(raw), self.clock()))
+        now = self.clock()
+        due = due_at(backup.spec, backup.status, _verify_request(raw), now)
+        self._start_at(raw, now if _lacks_annotation(raw, backup.spec, backup.status) else due)
 
     def backup_gone(self, raw: Raw) -> None:
         """Handle the deletion of a CCFBackup."""
@@ -92,6 +105,7 @@ class Backups:
 
     def _start_at(self, raw: Raw, due: datetime | None) -> None:
         key = ObjectKey.of(raw)
+        self._postponed.pop(key, None)
         if (timer := self._timers.pop(key.uid, None)) is not None:
             timer.cancel()
         if due is None:
@@ -115,10 +129,20 @@ class Backups:
         return PollingWorker(partial(self._poll, key), EVERY_SECONDS, log, "failed to reconcile backup")
 
     async def _poll(self, key: ObjectKey) -> float | None:
-        if not await self._reconcile(*key):
+        try:
+            if not await self._reconcile(*key):
+                return EVERY_SECONDS
+        except (Conflict, NotFound):  # The backup changed or was deleted during the reconcile.
             return EVERY_SECONDS
-        self._verifying.pop(key.uid, None)
+        if (network_uid := self._verifying.pop(key.uid, None)) is not None:
+            self._resume_postponed(network_uid)
         return None
+
+    def _resume_postponed(self, network_uid: str) -> None:
+        """Start the next verification of a network's backups now. Many are due at once after a cluster restore."""
+        if (key := next((one for one, of in self._postponed.items() if of == network_uid), None)) is not None:
+            del self._postponed[key]
+            self._start(key)
 
     async def _reconcile(self, namespace: str, name: str, uid: str) -> bool:
         """Decide, write the status, and then apply the plan. Return whether no work is left for now."""
@@ -136,23 +160,57 @@ class Backups:
         plan = decide_backup(view)
         if plan.status.verification.pod is not None:
             self._verifying[uid] = view.network_uid
-        await self._write(raw, view.status, plan.status)
+        raw = await self._write(raw, view.status, plan.status)
+        if _lacks_annotation(raw, view.spec, plan.status):
+            raw = await self._annotate(raw)
         for unneeded in plan.delete:
             await self.gateway.delete_pod(namespace, unneeded.name, unneeded.uid)
-        if plan.create is not None and network is not None:
+        if plan.create is not None:
             manifest = await self._render(plan.create, BackupOrder(name, uid, view.spec, plan.status), network, view)
-            try:
-                await self.gateway.create(manifest)
-            except Unavailable:
-                raise
-            except KubeError as error:
-                why = f"The API server rejected the backup's {manifest['kind']}: {error}"
+            if (why := await self._create(raw, manifest, view)) is not None:
                 await self._write(raw, plan.status, record_refusal(plan.status, why, view.now))
-        if not is_finished(plan.status) or is_verification_pending(view.spec, plan.status, view.verify_request):
+        if is_busy(view.spec, plan.status, view.verify_request):
             return False
         due = due_at(view.spec, plan.status, view.verify_request, view.now)
-        self._start_at(raw, view.now + POSTPONED_VERIFICATION_DELAY if due is not None and due <= view.now else due)
+        if due is not None and due <= view.now:
+            self._start_at(raw, view.now + POSTPONED_VERIFICATION_DELAY)
+            self._postponed[ObjectKey.of(raw)] = view.network_uid
+        else:
+            self._start_at(raw, due)
         return True
+
+    async def _create(self, raw: Raw, manifest: Raw, view: BackupView) -> str | None:
+        """Create a pod or a VolumeSnapshot. Return why it was rejected, or None if it was not. Raises Unavailable."""
+        kind, name = manifest["kind"], manifest["metadata"]["name"]
+        try:
+            if kind == "Pod":
+                pods = view.network_spec.pods if view.network_spec is not None and view.network is not None else None
+                await create_helper_pod(self.gateway, self.gateway.create, manifest, pods)
+            else:
+                await self.gateway.create(manifest)
+        except KubeError as error:
+            reason = reason_of(error)
+            details = explain_refusal(f"{kind} {name}", view.namespace, reason, error.message, view.now)
+            why = f"The API server rejected the backup's {kind}. {details}"
+            if not isinstance(error, Unavailable):
+                return why
+            if reason is ObstacleReason.WEBHOOK_FAILED:  # The outage of a webhook must not use up the attempts.
+                await self.gateway.publish_event(raw, reason=EventReason.REFUSED, note=why, warning=True, key=name)
+            raise
+        return None
+
+    async def _annotate(self, raw: Raw) -> Raw:
+        """Mark a backup as started, and return it. Its status must be written first, or it would look recreated."""
+        namespace, name, uid = ObjectKey.of(raw)
+        try:
+            annotated = await self.gateway.annotate_backup(namespace, name, uid, {labels.STARTED_AS: name})
+        except Unavailable:
+            raise
+        except KubeError as error:  # A backup without the annotation is better than no backup.
+            _log.warning("failed to annotate backup", namespace=namespace, backup=name, error=str(error))
+            return raw
+        # If another operator has changed the status, keep the old version, so that a later write conflicts.
+        return annotated if annotated.get("status") == raw.get("status") else raw
 
     async def _observe(self, raw: Raw, network: Raw | None, pods: tuple[PodView, ...]) -> BackupView:
         metadata, spec, snapshot = raw["metadata"], CCFBackupSpec.model_validate(raw["spec"]), None
@@ -163,6 +221,15 @@ class Backups:
             spec=spec,
             status=CCFBackupStatus.model_validate(raw.get("status") or {}),
             uid=metadata["uid"],
+            name=metadata["name"],
+            namespace=metadata["namespace"],
+            origin=origin_of(
+                metadata["name"],
+                spec,
+                moment(metadata.get("creationTimestamp")) or self.clock(),
+                metadata.get("labels") or {},
+                metadata.get("annotations") or {},
+            ),
             network_spec=spec_of(network) if network is not None else None,
             network=status_of(network) if network is not None and not is_deleting(network) else None,
             network_uid=network_uid,
@@ -175,14 +242,22 @@ class Backups:
             verify_request=_verify_request(raw),
         )
 
-    async def _render(self, effect: BackupEffect, backup: BackupOrder, raw_network: Raw, view: BackupView) -> Raw:
+    async def _render(
+        self, effect: BackupEffect, backup: BackupOrder, raw_network: Raw | None, view: BackupView
+    ) -> Raw:
+        if raw_network is None or view.network is None:
+            assert isinstance(effect, StartFinder), "every other effect requires the network"
+            return finder_pod(None, NetworkRef(view.spec.network, view.namespace, ""), self.image, effect.pod, backup)
         network, status = network_ref(raw_network), status_of(raw_network)
         spec = with_volume_user(spec_of(raw_network), status)
         match effect:
             case StartCopier(node):
-                if backup.spec.verify is Verification.INCREMENTAL:
-                    earlier = map(_earlier_backup, await self.gateway.list_backups(network.namespace))
-                    backup = replace(backup, base=trusted_manifest(backup.spec, earlier))
+                is_incremental = backup.spec.verify is Verification.INCREMENTAL
+                if is_incremental or backup.spec.schedule is not None:
+                    earlier = [backup_record(one) for one in await self.gateway.list_backups(network.namespace)]
+                    base = trusted_manifest(backup.spec, earlier, status.service.public_key) if is_incremental else None
+                    intact, damaged = verification_results(backup.spec, earlier)
+                    backup = replace(backup, base=base, intact=intact, damaged=damaged)
                 awaited = await _seqno_to_await(status) or recovery_seqno(status)
                 return copier_pod(spec, network, self.image, node, backup, awaited, status.service.versions)
             case TakeSnapshot(volume):
@@ -190,12 +265,14 @@ class Backups:
             case StartVerifier(pod):
                 size = view.volume_snapshot.restore_size if view.volume_snapshot is not None else None
                 return verifier_pod(spec, network, self.image, pod, backup, size)
+            case StartFinder(pod):
+                return finder_pod(spec, network, self.image, pod, backup)
 
-    async def _write(self, raw: Raw, before: CCFBackupStatus, after: CCFBackupStatus) -> None:
+    async def _write(self, raw: Raw, before: CCFBackupStatus, after: CCFBackupStatus) -> Raw:
+        """Write the status and return the stored backup. Raises Conflict if the backup has changed since `raw`."""
         if after == before:
-            return
-        metadata = raw["metadata"]
-        await self.gateway.write_backup_status(metadata["namespace"], metadata["name"], metadata["uid"], to_wire(after))
+            return raw
+        stored = await self.gateway.write_backup_status(raw, to_wire(after))
         key = f"{after.failures}/{after.verification.attempts}"
         for one in backup_events(before, after):
             try:
@@ -204,14 +281,22 @@ class Backups:
                 )
             except KubeError as error:  # The status has the same information.
                 _log.warning("failed to publish event", reason=one.reason, error=str(error))
+        return stored
 
 
-def _earlier_backup(raw: Raw) -> EarlierBackup:
-    return EarlierBackup(
-        datetime.fromisoformat(raw["metadata"]["creationTimestamp"]),
+def backup_record(raw: Raw) -> BackupRecord:
+    """Parse a CCFBackup."""
+    return BackupRecord.of(
+        raw["metadata"]["name"],
+        str(raw["metadata"]["uid"]),
         CCFBackupSpec.model_validate(raw["spec"]),
         CCFBackupStatus.model_validate(raw.get("status") or {}),
     )
+
+
+def _lacks_annotation(raw: Raw, spec: CCFBackupSpec, status: CCFBackupStatus) -> bool:
+    metadata = raw["metadata"]
+    return has_started(spec, status) and (metadata.get("annotations") or {}).get(labels.STARTED_AS) != metadata["name"]
 
 
 def _verify_request(raw: Raw) -> str | None:

@@ -7,22 +7,21 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
-from ccf_operator.api.backup_location import BackupLocation, Bucket
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.contract.backup_order import (
-    AUTHORITIES,
     CopyOrder,
-    Location,
     RestoreOrder,
     Retention,
     VerifyOrder,
     dump_order,
 )
+from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.backup_storage import STORE, identity_labels, location, service_account, store_volume
 from ccf_operator.render.claim import claim
 from ccf_operator.render.helper_pod_builder import (
     Volume,
@@ -34,21 +33,26 @@ from ccf_operator.render.helper_pod_builder import (
 )
 from ccf_operator.render.volume_snapshot import data_source, volume_snapshot
 
-STORE, SCRATCH = "/store", "/scratch"
-"""The mount paths for the bucket credentials or the backup PVC, and for downloaded ledger chunks."""
+SCRATCH = "/scratch"
+"""The mount path for downloaded ledger chunks."""
+
+_NO_NODES: Mapping[str, Any] = {"image": "", "members": [], "constitution": None}
+"""Placeholders for the required fields of a network spec. No helper pod reads them."""
 
 _VOLUME, _STORE, _SCRATCH = ("--volume", layout.STAGE_VOLUME), ("--store", STORE), ("--scratch", SCRATCH)
 
 
 @dataclass(frozen=True)
 class BackupOrder:
-    """The CCFBackup to render objects for. `base` has the same meaning as in `CopyOrder`."""
+    """The CCFBackup to render objects for. The last three fields have the same meaning as in `CopyOrder`."""
 
     name: str
     uid: str
     spec: CCFBackupSpec
     status: CCFBackupStatus
     base: str | None = None
+    intact: tuple[str, ...] = ()
+    damaged: tuple[str, ...] = ()
 
 
 def copier_pod(
@@ -76,6 +80,8 @@ def copier_pod(
         generation=node.generation,
         verify=wanted.verify is not Verification.NONE,
         base=backup.base,
+        intact=backup.intact,
+        damaged=backup.damaged,
         bytes_per_second=wanted.bytes_per_second,
         schedule=wanted.schedule.name if wanted.schedule is not None else None,
         retention=Retention(wanted.schedule.keep_last, wanted.schedule.keep_daily)
@@ -95,11 +101,11 @@ def copier_pod(
         volumes=[
             read_only_ledger_volume(node.volume),
             _scratch_volume(spec),
-            _store_volume(wanted.destination, writable=True),
+            store_volume(wanted.destination, writable=True),
         ],
         alongside=node,
-        service_account=_service_account(wanted.destination),
-        extra_labels=awaited,
+        service_account=service_account(wanted.destination),
+        extra_labels=awaited | identity_labels(wanted.destination),
     )
     _add_backup_metadata(manifest, backup)
     return manifest
@@ -126,11 +132,11 @@ def verifier_pod(
     order = VerifyOrder(
         location=location(destination, network) if destination.volume_snapshot is None else None,
         backup=backup.name,
-        generation=source.generation if source is not None else 0,
+        generation=source.generation if source is not None else None,
         progress_deadline=backup.spec.progress_deadline.total_seconds(),
     )
     if destination.volume_snapshot is None:
-        arguments, volumes = [*_SCRATCH, *_STORE], [_scratch_volume(spec), _store_volume(destination)]
+        arguments, volumes = [*_SCRATCH, *_STORE], [_scratch_volume(spec), store_volume(destination)]
     else:
         size, storage_class = restore_size or spec.storage.size, destination.volume_snapshot.storage_class_name
         arguments, volumes = [*_VOLUME], [_snapshot_volume(backup.name, size, storage_class)]
@@ -141,8 +147,39 @@ def verifier_pod(
         role=labels.Role.VERIFIER,
         container=_container(image, "verify", order, *arguments),
         volumes=volumes,
-        service_account=_service_account(destination),
+        service_account=service_account(destination),
+        extra_labels=identity_labels(destination),
     )
+    _add_backup_metadata(manifest, backup)
+    return manifest
+
+
+def finder_pod(
+    spec: CCFNetworkSpec | None, network: NetworkRef, image: str, name: str, backup: BackupOrder
+) -> dict[str, Any]:
+    """Return the pod that looks up the manifest of a backup.
+
+    If the CCFNetwork does not exist, `spec` is None. The pod then has the default settings, and the CCFBackup owns it.
+    """
+    destination = backup.spec.destination
+    order = VerifyOrder(
+        location=location(destination, network),
+        backup=backup.name,
+        progress_deadline=backup.spec.progress_deadline.total_seconds(),
+    )
+    manifest = helper_pod(
+        spec or CCFNetworkSpec.model_construct(**_NO_NODES),
+        network,
+        name=name,
+        role=labels.Role.VERIFIER,
+        container=_container(image, "find", order, *_STORE),
+        volumes=[store_volume(destination)],
+        service_account=service_account(destination),
+        extra_labels=identity_labels(destination),
+    )
+    if spec is None:
+        owner = {"apiVersion": labels.API_VERSION, "kind": labels.BACKUP_KIND, "name": backup.name, "uid": backup.uid}
+        manifest["metadata"] |= {"ownerReferences": [{**owner, "controller": True}], "annotations": {}}
     _add_backup_metadata(manifest, backup)
     return manifest
 
@@ -204,65 +241,22 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
         network_uid=network.uid,
         volume=volume,
         progress_deadline=spec.recovery.candidate_deadline.total_seconds(),
+        digest=restore_digest(spec),
     )
     source, ledger = spec.restore.source, ledger_volume(volume)
     if source.volume_snapshot is not None:
         arguments, volumes = [*_VOLUME], [ledger]
     else:
         writable_ledger = replace(ledger, mounts=[{"mountPath": layout.STAGE_VOLUME}])
-        arguments, volumes = [*_VOLUME, *_STORE], [writable_ledger, _store_volume(source)]
+        arguments, volumes = [*_VOLUME, *_STORE], [writable_ledger, store_volume(source)]
     return helper_pod(
         spec,
         network,
         name=names.restorer(network.name, network.uid),
         role=labels.Role.RESTORER,
-        container=_container(image, "restore", order, *arguments) | {"resources": dict(spec.pods.resources)},
+        container=_container(image, "restore", order, *arguments),
         volumes=volumes,
-        service_account=_service_account(source),
+        service_account=service_account(source),
+        extra_labels=identity_labels(source),
+        extra_annotations={labels.SPEC_DIGEST: order.digest or ""},
     )
-
-
-def location(of: BackupLocation, network: NetworkRef) -> Location:
-    """Return the backup location for a helper pod. The default prefix is the network's namespace and name."""
-    prefix = of.prefix or f"{network.namespace}/{network.name}"
-    if of.s3 is None:
-        return Location(prefix=prefix)
-    lock = of.s3.object_lock_retention
-    return Location(
-        prefix=prefix,
-        bucket=of.s3.bucket,
-        endpoint=of.s3.endpoint,
-        region=of.s3.region,
-        server_side_encryption=of.s3.server_side_encryption,
-        sse_kms_key_id=of.s3.sse_kms_key_id,
-        object_lock_mode=lock.mode if lock is not None else None,
-        object_lock_days=lock.days if lock is not None else 0,
-    )
-
-
-def _projected_sources(bucket: Bucket) -> list[dict[str, Any]]:
-    """Return the projected volume sources for a bucket: its credentials and its CA bundle."""
-    sources: list[dict[str, Any]] = []
-    if bucket.credentials_secret_ref is not None:
-        sources.append({"secret": {"name": bucket.credentials_secret_ref.name}})
-    if (of := bucket.certificate_authority) is not None:
-        for kind, reference in (("configMap", of.config_map_key_ref), ("secret", of.secret_key_ref)):
-            if reference is not None:
-                item = {"key": reference.key, "path": AUTHORITIES}
-                sources.append({kind: {"name": reference.name, "items": [item]}})
-    return sources
-
-
-def _store_volume(of: BackupLocation, *, writable: bool = False) -> Volume:
-    """Return the credentials of a bucket, or the PVC that holds the backups. Only the PVC can be `writable`."""
-    if of.s3 is not None:
-        return Volume(
-            "store", {"projected": {"defaultMode": 0o440, "sources": _projected_sources(of.s3)}}, [read_only(STORE)]
-        )
-    assert of.persistent_volume_claim is not None, "the location must be a bucket or a PVC"
-    source = {"persistentVolumeClaim": {"claimName": of.persistent_volume_claim.claim_name}}
-    return Volume("store", source, [{"mountPath": STORE, "readOnly": not writable}])
-
-
-def _service_account(of: BackupLocation) -> str | None:
-    return of.s3.service_account_name if of.s3 is not None else None

@@ -16,6 +16,6 @@ def scheduled_backup(namespace: str, schedule: str, spec: CCFBackupScheduleSpec,
     return {
         "apiVersion": labels.API_VERSION,
         "kind": labels.BACKUP_KIND,
-        "metadata": {"name": name, "namespace": namespace},
+        "metadata": {"name": name, "namespace": namespace, "annotations": {labels.STARTED_AS: ""}},
         "spec": {**copied, "schedule": {"name": schedule, **retention}},
     }

@@ -100,7 +100,7 @@ async def test_a_schedule_has_its_backup_made_with_what_stays_of_them(server: Ap
 async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiServer) -> None:
     metrics = Metrics()
     backups = Backups(Gateway(server), "operator:1", lambda: START, metrics)
-    for hours, tx_id in ((2, "2.20"), (1, "2.10")):
+    for hours, tx_id in ((1, "2.20"), (2, "2.10")):  # The ledger decides, and not the clock.
         completed = (START + timedelta(hours=hours)).isoformat()
         conditions = [{"type": kind, "status": "True", "reason": "Whole"} for kind in ("Complete", "Verified")]
         status = {"conditions": conditions, "txID": tx_id, "completedAt": completed, "firstServiceKey": "first"}

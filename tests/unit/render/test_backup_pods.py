@@ -5,9 +5,18 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
-from ccf_operator.contract.backup_order import AUTHORITIES, copy_order
+from ccf_operator.contract.backup_order import (
+    AUTHORITIES,
+    PROXY_PASSWORD,
+    PROXY_USERNAME,
+    Location,
+    Provider,
+    copy_order,
+)
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
 from ccf_operator.render.helper_pods import scanner_pod, spare_scrubber_pod
 from unit.render import orders
@@ -73,3 +82,57 @@ def test_a_pod_with_an_identity_needs_no_secret() -> None:
     assert made["spec"]["serviceAccountName"] == "copier"
     [store] = [one["projected"]["sources"] for one in made["spec"]["volumes"] if one["name"] == "store"]
     assert store == [{"configMap": {"name": "authorities", "items": [{"key": "ca.crt", "path": AUTHORITIES}]}}]
+
+
+@pytest.mark.parametrize(("style", "virtual_hosted"), [(None, False), ("Path", False), ("VirtualHosted", True)])
+def test_the_order_has_the_addressing_style(style, virtual_hosted) -> None:
+    pod = copier({"s3": {"bucket": "backups", "serviceAccountName": "backup", "addressingStyle": style}})
+    container = pod["spec"]["containers"][0]
+    words = [*container.get("command", ()), *container.get("args", ())]
+    assert copy_order(words[words.index("--order") + 1]).location.virtual_hosted is virtual_hosted
+
+
+def test_the_order_describes_azure_and_gcs_locations() -> None:
+    def ordered(**destination: Any) -> Location:
+        arguments = copier({**destination, "prefix": "prod"})["spec"]["containers"][0]["args"]
+        return copy_order(arguments[arguments.index("--order") + 1]).location
+
+    azure = ordered(azure={"container": "backups", "storageAccount": "bank", "serviceAccountName": "copier"})
+    assert azure == Location("prod", "backups", provider=Provider.AZURE, storage_account="bank", workload_identity=True)
+    assert azure.provider is Provider.AZURE
+    gcs = ordered(
+        gcs={"bucket": "backups", "endpoint": "https://gcs.example", "credentialsSecretRef": {"name": "keys"}},
+        proxy={"url": "http://proxy.example", "noProxy": ".internal"},
+    )
+    assert gcs == Location(
+        "prod",
+        "backups",
+        "https://gcs.example",
+        provider=Provider.GCS,
+        proxy="http://proxy.example",
+        no_proxy=".internal",
+    )
+
+
+@pytest.mark.parametrize(
+    ("place", "account", "label"),
+    [
+        ({"azure": {"container": "backups", "storageAccount": "bank", "serviceAccountName": "sa"}}, "sa", "true"),
+        ({"azure": {"container": "backups", "credentialsSecretRef": {"name": "keys"}}}, None, None),
+        ({"gcs": {"bucket": "backups", "serviceAccountName": "sa"}}, "sa", None),
+    ],
+)
+def test_every_backup_pod_gets_the_chosen_workload_identity(place, account, label) -> None:
+    given = (orders.spec(restore={"source": place}), orders.NETWORK, "operator:1")
+    backup = BackupOrder("first", "uid", CCFBackupSpec(network="bank", destination=place), CCFBackupStatus())
+    for pod in (copier(place), verifier_pod(*given, "verifier", backup, None), restorer_pod(*given, "restored")):
+        assert pod["spec"].get("serviceAccountName") == account
+        assert pod["metadata"]["labels"].get("azure.workload.identity/use") == label
+
+
+def test_the_credentials_of_the_storage_and_of_the_proxy_are_mounted_together() -> None:
+    azure = {"container": "backups", "credentialsSecretRef": {"name": "keys"}}
+    made = copier({"azure": azure, "proxy": {"url": "http://proxy.example", "credentialsSecretRef": {"name": "login"}}})
+    [store] = [one["projected"]["sources"] for one in made["spec"]["volumes"] if one["name"] == "store"]
+    items = [{"key": "username", "path": PROXY_USERNAME}, {"key": "password", "path": PROXY_PASSWORD}]
+    assert store == [{"secret": {"name": "keys"}}, {"secret": {"name": "login", "items": items}}]

@@ -4,14 +4,20 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupStatus
+from ccf_operator.api.backup import AttemptFailure, BackupCondition, BackupReason, CCFBackupStatus
 from ccf_operator.api.status import Condition, transition_time
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF
 
 FAILURES = 6
 """The number of failed attempts after which a backup fails permanently."""
-_FINAL = (BackupReason.FAILED, BackupReason.VOLUMES_NOT_SHARED)
+_FINAL = (
+    BackupReason.FAILED,
+    BackupReason.GONE,
+    BackupReason.NAME_TAKEN,
+    BackupReason.VOLUMES_NOT_SHARED,
+    Failure.OTHER_BRANCH,
+)
 """The reasons that end a backup. Neither a network's access mode nor a backup's destination can be changed."""
 
 
@@ -25,6 +31,11 @@ def is_finished(status: CCFBackupStatus) -> bool:
     """Return whether the backup is complete or has failed permanently."""
     complete = status.condition(BackupCondition.COMPLETE)
     return complete is not None and (complete.status == "True" or complete.reason in _FINAL)
+
+
+def awaits_adoption(status: CCFBackupStatus) -> bool:
+    """Return whether the backup was recreated and has no stored copy: the search is unfinished, or the copy is gone."""
+    return status.adoption is not None and status.adoption.recreated and not status.is_adopted
 
 
 def is_backoff_over(status: CCFBackupStatus, now: datetime) -> bool:
@@ -42,6 +53,13 @@ def set_complete(status: CCFBackupStatus, message: str, now: datetime) -> None:
     status.completed_at = now
     _set(status, BackupCondition.COMPLETE, "True", BackupReason.COPIED, message, now)
     _set(status, BackupCondition.VERIFIED, "Unknown", BackupReason.NOT_READ, "The backup has not been verified.", now)
+
+
+def set_adopted(status: CCFBackupStatus, reason: BackupReason, message: str, made_at: datetime, now: datetime) -> None:
+    """Mark the backup as an existing copy that is not yet verified. It is complete only if the reason is Adopted."""
+    set_complete(status, message, now)
+    status.completed_at = made_at
+    _set(status, BackupCondition.COMPLETE, str(reason is BackupReason.ADOPTED), reason, message, now)
 
 
 def set_verified(status: CCFBackupStatus, damage: str | None, now: datetime) -> None:
@@ -64,7 +82,8 @@ def record_content(status: CCFBackupStatus, report: BackupReport) -> None:
 def record_failure(status: CCFBackupStatus, why: str, now: datetime, failure: Failure | None = None) -> None:
     """Record a failed attempt. While retries remain, the condition's reason is `failure`, if it is given."""
     status.failures, status.failed_at = status.failures + 1, now
-    if status.failures < FAILURES:
+    status.last_failure = AttemptFailure(reason=failure or BackupReason.FAILED, message=why)
+    if status.failures < FAILURES or failure in _FINAL:
         set_incomplete(status, failure or BackupReason.TRYING_AGAIN, why, now)
     else:
         set_incomplete(status, BackupReason.FAILED, f"{failure}: {why}" if failure is not None else why, now)

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.backup import BackupReason, CCFBackupStatus
 from ccf_operator.contract.backup_report import BackupReport
+from ccf_operator.domain.backups.adoption import record_existing
 from ccf_operator.domain.backups.conditions import (
     record_content,
     record_failure,
@@ -17,7 +18,7 @@ from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle, is_known_as_damaged
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
-from ccf_operator.domain.helper_pods.policy import Kind
+from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView
 from ccf_operator.model import names
@@ -30,7 +31,8 @@ def decide_copy(view: BackupView) -> BackupPlan:
     """Advance a copy that is not finished."""
     status = view.status.model_copy(deep=True)
     wanted: WantedPod[StartCopier] | None = None
-    if (pod := next((one for one in view.pods if not one.deleting), None)) is not None:
+    copiers = (one for one in view.pods if not one.deleting and kind_of(one) is not Kind.VERIFIER)
+    if (pod := next(copiers, None)) is not None:
         wanted = WantedPod(pod.name) if _record_progress(status, view, pod) else None
     elif (node := begin_backup_attempt(status, view)) is not None:
         wanted = WantedPod(names.copier(view.uid, status.attempts), StartCopier(node))
@@ -42,7 +44,10 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
     if (report := report_of(Kind.COPIER, pod, view.now)) is not None:
         if report.damage is not None and _awaits_network(view, pod):
             return True
-        _record_report(status, report, view.now)
+        if report.existing is not None:
+            record_existing(status, view, report.existing)
+        else:
+            _record_report(status, report, view.now)
         return False
     if (obstacle := find_obstacle(view)) is not None:
         set_incomplete(status, *obstacle, view.now)
@@ -81,6 +86,7 @@ def _record_report(status: CCFBackupStatus, report: BackupReport, now: datetime)
         return
     record_content(status, report)
     status.sent_bytes, status.removed = report.sent_bytes, list(report.removed)
+    status.retention_problem = report.problem if report.retention_failed else None
     warning = f" {report.problem}" if report.problem is not None and report.verified is not False else ""
     set_complete(status, f"The backup contains the ledger up to transaction {report.tx_id}.{warning}", now)
     if report.verified is not None:

@@ -6,36 +6,24 @@ Manifests are not signed, so the choice relies on the status of earlier CCFBacku
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
-from datetime import datetime
 
-from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
-from ccf_operator.domain.backups.conditions import reason_of
+from ccf_operator.api.backup import CCFBackupSpec
+from ccf_operator.domain.backups.records import BackupRecord, newest
 
 
-@dataclass(frozen=True)
-class EarlierBackup:
-    """Another CCFBackup in the same namespace."""
+def trusted_manifest(wanted: CCFBackupSpec, earlier: Iterable[BackupRecord], service_key: str | None) -> str | None:
+    """Return the manifest digest of the newest verified backup to the same destination, or None if there is none.
 
-    created_at: datetime
-    spec: CCFBackupSpec
-    status: CCFBackupStatus
-
-
-def trusted_manifest(wanted: CCFBackupSpec, earlier: Iterable[EarlierBackup]) -> str | None:
-    """Return the manifest digest of the newest verified backup to the same destination.
-
-    Return None if there is no such backup. Also return None if any backup of the network was found damaged after the
-    chosen one was created, because the two may share the damaged file.
+    `service_key` identifies the network's current service. A damaged backup may share its damaged file with the chosen
+    one. If the network has a damaged backup, the chosen one therefore counts only if it was scheduled after the damage
+    was found. An adopted backup never counts, because its digest comes from the backup storage.
     """
-    of_network = [
-        (one, reason_of(one.status, BackupCondition.VERIFIED)) for one in earlier if one.spec.network == wanted.network
-    ]
-    intact = (
-        one for one, found in of_network if found == BackupReason.WHOLE and one.spec.destination == wanted.destination
-    )
-    newest = max(intact, key=lambda one: one.created_at, default=None)
-    damaged_at = (one.status.verified_at for one, found in of_network if found == BackupReason.DAMAGED)
-    if newest is None or any(at is None or at >= newest.created_at for at in damaged_at):
+    of_network = [one for one in earlier if one.spec.network == wanted.network]
+    own = [one for one in of_network if not one.status.is_adopted]
+    base = newest((one for one in own if one.is_verified and one.spec.destination == wanted.destination), service_key)
+    if base is None:
         return None
-    return newest.status.manifest_digest
+    damaged_at = (one.status.verified_at for one in of_network if one.is_damaged)
+    if any(at is None or base.scheduled_at is None or at >= base.scheduled_at for at in damaged_at):
+        return None
+    return base.status.manifest_digest

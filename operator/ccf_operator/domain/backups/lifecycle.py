@@ -1,4 +1,4 @@
-"""Drives a CCFBackup through its lifecycle: first the copy, and then periodic verification."""
+"""Drives a CCFBackup through its lifecycle: first the copy or its adoption, and then periodic verification."""
 
 from __future__ import annotations
 
@@ -7,15 +7,24 @@ from datetime import datetime
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.contract.backup_report import BackupReport, Failure
-from ccf_operator.domain.backups.conditions import is_finished, record_failure
+from ccf_operator.domain.backups.adoption import decide_adoption, record_no_copy, search_due_at
+from ccf_operator.domain.backups.conditions import awaits_adoption, is_finished, record_failure
 from ccf_operator.domain.backups.copies import decide_copy
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView
-from ccf_operator.domain.backups.verification import decide_verification, record_verification, verification_due_at
+from ccf_operator.domain.backups.verification import (
+    decide_verification,
+    is_verification_pending,
+    record_verification,
+    verification_due_at,
+)
 from ccf_operator.domain.backups.volume_snapshots import decide_volume_snapshot
 from ccf_operator.domain.pending_events import Event
 
 _PUBLISHED = (
     BackupReason.COPIED,
+    BackupReason.ADOPTED,
+    BackupReason.GONE,
+    BackupReason.NAME_TAKEN,
     BackupReason.WHOLE,
     BackupReason.DAMAGED,
     BackupReason.TRYING_AGAIN,
@@ -27,6 +36,8 @@ _PUBLISHED = (
 
 def decide_backup(view: BackupView) -> BackupPlan:
     """Return the next step for a backup. The same view always gives the same plan."""
+    if (plan := decide_adoption(view)) is not None:
+        return plan
     if is_finished(view.status):
         return decide_verification(view)
     return decide_copy(view) if view.spec.destination.volume_snapshot is None else decide_volume_snapshot(view)
@@ -34,13 +45,22 @@ def decide_backup(view: BackupView) -> BackupPlan:
 
 def due_at(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None, now: datetime) -> datetime | None:
     """Return when the backup next needs a reconcile, or None if only a new verification `request` can cause one."""
+    if awaits_adoption(status):
+        return search_due_at(status, request, now)
     return verification_due_at(spec, status, request, now) if is_finished(status) else now
+
+
+def is_busy(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
+    """Return whether the backup needs frequent reconciles, instead of one at the time that `due_at` returns."""
+    return is_verification_pending(spec, status, request) or not (is_finished(status) or awaits_adoption(status))
 
 
 def record_refusal(status: CCFBackupStatus, why: str, now: datetime) -> CCFBackupStatus:
     """Return the status after the API server rejects a pod or a VolumeSnapshot. That counts as a failed attempt."""
     refused = status.model_copy(deep=True)
-    if is_finished(status):
+    if status.adoption is not None and status.adoption.pod is not None:
+        record_no_copy(refused, BackupReport(problem=why), now)
+    elif is_finished(status):
         record_verification(refused, BackupReport(problem=why), now)
     else:
         refused.snapshot_source = None

@@ -9,6 +9,7 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.backups.origin import Origin
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, plan_pods
 from ccf_operator.domain.observation import PodView, VolumeSnapshotView
 
@@ -25,6 +26,9 @@ class BackupView:
     pods: tuple[PodView, ...]
     now: datetime
     network_uid: str = ""
+    name: str = ""
+    namespace: str = ""
+    origin: Origin = Origin.NEW
     volume_snapshot: VolumeSnapshotView | None = None
     verify_request: str | None = None
     """The value of the annotation that requests a verification."""
@@ -53,7 +57,14 @@ class StartVerifier:
     pod: str
 
 
-BackupEffect = StartCopier | TakeSnapshot | StartVerifier
+@dataclass(frozen=True)
+class StartFinder:
+    """Create a pod with this name to look up the stored copy that has the backup's name."""
+
+    pod: str
+
+
+BackupEffect = StartCopier | TakeSnapshot | StartVerifier | StartFinder
 
 
 @dataclass(frozen=True)

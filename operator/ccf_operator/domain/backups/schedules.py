@@ -1,35 +1,29 @@
-"""Decides when a CCFBackupSchedule creates its next backup, and which of its old CCFBackups to delete."""
+"""Decides when a CCFBackupSchedule creates its next backup, and what its status reports."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from dataclasses import dataclass, replace
+from datetime import datetime
 
-from cronsim import CronSim, CronSimError
-
-from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupStatus, Verification
+from ccf_operator.api.backup import BackupCondition, BackupReason
 from ccf_operator.api.backup_schedule import (
     CCFBackupScheduleSpec,
     CCFBackupScheduleStatus,
     ScheduleCondition,
+    ScheduleFailure,
+    ScheduleReason,
     VerifiedBackup,
 )
 from ccf_operator.api.status import Condition, transition_time
-from ccf_operator.contract.backup_order import Retention
-from ccf_operator.domain.backups.conditions import is_finished, reason_of
+from ccf_operator.domain.backups.conditions import awaits_adoption, is_finished, reason_of
+from ccf_operator.domain.backups.expiry import outdated
+from ccf_operator.domain.backups.records import BackupRecord, newest
+from ccf_operator.domain.backups.schedule_health import Problem, backup_problems, last_success, overdue_at
+from ccf_operator.domain.backups.timetable import InvalidTimetable, Timetable, parse_timetable
+from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.backup_names import backup_name
 
-FAILED_KEPT = 3
-"""The number of failed CCFBackups that are kept for troubleshooting."""
-
-
-@dataclass(frozen=True)
-class BackupRecord:
-    """A CCFBackup of the schedule."""
-
-    name: str
-    uid: str
-    created_at: datetime
-    status: CCFBackupStatus
+_TIME = "%Y-%m-%d %H:%M UTC"
 
 
 @dataclass(frozen=True)
@@ -42,136 +36,145 @@ class ScheduleView:
     status: CCFBackupScheduleStatus
     backups: tuple[BackupRecord, ...]
     now: datetime
+    network_exists: bool = True
 
 
 @dataclass(frozen=True)
 class SchedulePlan:
-    """The steps for a schedule: create the backup `make` if one is due, and only then write the status.
+    """The steps for a schedule: create the backup `make` if one is due, delete backups, and then write the status.
 
-    Each CCFBackup in `delete` is deleted after its VolumeSnapshot, if it has one.
+    Each CCFBackup in `delete` is deleted after its VolumeSnapshot, if it has one. `problems` are those that the status
+    reports.
     """
 
     status: CCFBackupScheduleStatus
     make: str | None = None
     delete: tuple[BackupRecord, ...] = ()
-
-
-def last_due(schedule: str, since: datetime, now: datetime) -> datetime | None:
-    """Return the latest scheduled time after `since` and up to `now`. Raises ValueError if the schedule is invalid.
-
-    Return None if no scheduled time lies in that range. If several times were missed, only the latest gets a catch-up
-    backup.
-    """
-    found = next(_times(schedule, now + timedelta(seconds=1), reverse=True), None)
-    return found if found is not None and found > since else None
-
-
-def next_due(schedule: str, now: datetime) -> datetime | None:
-    """Return the first scheduled time after `now`, if any. Raises ValueError if the schedule is invalid."""
-    return next(_times(schedule, now), None)
-
-
-def _times(schedule: str, moment: datetime, *, reverse: bool = False) -> CronSim:
-    try:
-        return CronSim(schedule, moment.astimezone(UTC), reverse=reverse)
-    except CronSimError as error:
-        raise ValueError(f"spec.schedule {schedule!r} is not a valid cron expression: {error}") from error
-
-
-def backup_name(schedule: str, due: datetime) -> str:
-    """Return the name of the backup for a scheduled time.
-
-    The name is deterministic, so a retry creates no duplicate.
-    """
-    return f"{schedule}-{due:%Y%m%d-%H%M}"
+    problems: tuple[Problem, ...] = ()
 
 
 def decide_schedule(view: ScheduleView) -> SchedulePlan:
     """Return the next step for a schedule. The same view always gives the same plan."""
     status = view.status.model_copy(deep=True)
-    status.verified = _newest_verified(view.backups)
-    delete = tuple(_outdated(view))
+    # A recreated CCFBackup without a copy is neither an unfinished backup nor a failure of this schedule.
+    gone = [one for one in view.backups if reason_of(one.status, BackupCondition.COMPLETE) == BackupReason.GONE]
+    view = replace(view, backups=tuple(one for one in view.backups if not awaits_adoption(one.status)))
+    delete = outdated(view.spec, view.backups)
+    deleted = {one.name for one in delete}
+    remaining = [one for one in view.backups if one.name not in deleted]
+    status.verified = _newest_verified(remaining)
+    status.last_success = last_success(status.last_success, [*remaining, *gone])
     status.next_at = None
+    problems = backup_problems(remaining, view.now)
+    if not view.network_exists and all(one.reason != BackupReason.NO_NETWORK for one in problems):
+        missing = f"CCFNetwork {view.spec.network} does not exist in this namespace."
+        problems.insert(0, Problem(BackupReason.NO_NETWORK, missing))
+    make = deadline = None
     if view.spec.suspend:
-        _set(status, view.now, "False", "Suspended", "The schedule creates no backups because spec.suspend is true.")
-        return SchedulePlan(status, delete=delete)
-    try:
-        due = last_due(view.spec.schedule, status.last_scheduled_at or view.created_at, view.now)
-        status.next_at = next_due(view.spec.schedule, view.now)
-    except ValueError as error:
-        _set(status, view.now, "False", "InvalidSchedule", str(error))
-        return SchedulePlan(status, delete=delete)
+        message = "The schedule creates no backups because spec.suspend is true."
+        _set(status, view, ScheduleCondition.SCHEDULED, "False", ScheduleReason.SUSPENDED, message)
+    else:
+        try:
+            timetable = parse_timetable(view.spec.schedule, view.spec.time_zone, view.now)
+        except InvalidTimetable as error:
+            _set(status, view, ScheduleCondition.SCHEDULED, "False", error.reason, str(error))
+            problems.insert(0, Problem(error.reason, str(error)))
+        else:
+            make = _advance(status, view, timetable)
+            deadline = overdue_at(timetable, status.last_success, view.created_at)
+    _report_deadline(status, view, deadline)
+    return _with_problems(view, SchedulePlan(status, make, delete), *problems)
+
+
+def record_refusal(view: ScheduleView, plan: SchedulePlan, why: str) -> SchedulePlan:
+    """Return the plan after the API server rejects its backup. That backup remains due."""
+    status = plan.status.model_copy(update={"last_scheduled_at": view.status.last_scheduled_at})
+    message = f"The operator could not create the scheduled CCFBackup: {why}"
+    _set(status, view, ScheduleCondition.SCHEDULED, "False", ScheduleReason.REFUSED, message)
+    refused = Problem(ScheduleReason.REFUSED, message, plan.make)
+    return _with_problems(view, replace(plan, status=status), refused, *plan.problems)
+
+
+def record_failed_deletion(view: ScheduleView, plan: SchedulePlan, problem: Problem) -> SchedulePlan:
+    """Return the plan after the operator could not delete an expired backup."""
+    return _with_problems(view, plan, *plan.problems, problem)
+
+
+def _advance(status: CCFBackupScheduleStatus, view: ScheduleView, timetable: Timetable) -> str | None:
+    """Record the scheduled times in `status`, and return the name of the backup to create now, if any.
+
+    If several times were missed, only the latest gets a catch-up backup.
+    """
+    since = status.last_scheduled_at or view.created_at
+    due = timetable.last_due(since, view.now)
+    status.next_at = timetable.next_due(due or since)
     name = backup_name(view.name, due) if due is not None else None
     unfinished = next((one.name for one in view.backups if one.name != name and not is_finished(one.status)), None)
     if due is not None and unfinished is not None:
         message = f"Backup {unfinished} is not finished. The backup that was due at {due:%H:%M} UTC starts after it."
-        _set(status, view.now, "False", "Waiting", message)
-        return SchedulePlan(status, delete=delete)
-    _set(status, view.now, "True", "Scheduled", "")
-    if due is None:
-        return SchedulePlan(status, delete=delete)
-    status.last_scheduled_at = due
-    exists = name in {one.name for one in view.backups}
-    return SchedulePlan(status, make=None if exists else name, delete=delete)
+        _set(status, view, ScheduleCondition.SCHEDULED, "False", ScheduleReason.WAITING, message)
+        return None
+    _set(status, view, ScheduleCondition.SCHEDULED, "True", ScheduleReason.SCHEDULED)
+    status.last_scheduled_at = due or status.last_scheduled_at
+    return None if any(one.name == name for one in view.backups) else name
 
 
-def record_refusal(view: ScheduleView, plan: SchedulePlan, why: str) -> CCFBackupScheduleStatus:
-    """Return the status after the API server rejects a scheduled backup. That backup remains due."""
-    status = plan.status.model_copy(update={"last_scheduled_at": view.status.last_scheduled_at})
-    _set(status, view.now, "False", "Refused", f"The operator could not create the scheduled CCFBackup: {why}")
-    return status
-
-
-def _newest_verified(backups: tuple[BackupRecord, ...]) -> VerifiedBackup | None:
-    found = [verified for one in backups if (verified := verified_backup(one.name, one.status)) is not None]
-    return max(found, key=lambda one: one.completed_at, default=None)
-
-
-def verified_backup(name: str, status: CCFBackupStatus) -> VerifiedBackup | None:
-    """Return a summary of the backup if its last verification succeeded, or None."""
-    verified = status.condition(BackupCondition.VERIFIED)
-    if verified is None or verified.status != "True" or status.tx_id is None or status.completed_at is None:
+def _newest_verified(backups: list[BackupRecord]) -> VerifiedBackup | None:
+    found = newest(one for one in backups if one.is_verified)
+    if found is None or (status := found.status).tx_id is None or status.completed_at is None:
         return None
     return VerifiedBackup(
-        name=name, tx_id=status.tx_id, completed_at=status.completed_at, first_service_key=status.first_service_key
+        name=found.name,
+        tx_id=status.tx_id,
+        completed_at=status.completed_at,
+        first_service_key=status.first_service_key,
     )
 
 
-def _expired_volume_snapshots(view: ScheduleView) -> set[str]:
-    """Return the names of the expired VolumeSnapshot backups. For other destinations, the copier applies retention.
-
-    A backup expires only if a newer usable backup of the same network exists. The backups of a new network never expire
-    those of an earlier network with the same name.
-    """
-    good = {BackupReason.WHOLE, *([BackupReason.NOT_READ] if view.spec.verify is Verification.NONE else [])}
-    retention = Retention(view.spec.retention.keep_last, view.spec.retention.keep_daily)
-    by_network: dict[str, list[BackupRecord]] = {}
-    for one in view.backups:
-        if one.status.snapshot_source is not None and one.status.completed_at is not None:
-            by_network.setdefault(one.status.snapshot_source.network_uid, []).append(one)
-    expired: set[str] = set()
-    for backups in by_network.values():
-        results = [(it.name, it.created_at, reason_of(it.status, BackupCondition.VERIFIED)) for it in backups]
-        if counted := {name: at for name, at, verdict in results if verdict in good}:
-            not_damaged = {name: at for name, at, verdict in results if verdict != BackupReason.DAMAGED}
-            newest, kept = max(counted.values()), retention.kept(counted) | retention.kept(not_damaged)
-            expired |= {name for name, at, _ in results if at < newest} - kept
-    return expired
+def _report_deadline(status: CCFBackupScheduleStatus, view: ScheduleView, deadline: datetime | None) -> None:
+    if deadline is None:
+        _set(status, view, ScheduleCondition.OVERDUE, "False", ScheduleReason.NOT_SCHEDULED)
+    elif view.now <= deadline:
+        _set(status, view, ScheduleCondition.OVERDUE, "False", ScheduleReason.ON_TIME)
+    else:
+        success = status.last_success
+        last = f"The last successful backup is {success.name}." if success else "No backup has succeeded yet."
+        message = f"A backup should have succeeded by {deadline:{_TIME}}. {last}"
+        _set(status, view, ScheduleCondition.OVERDUE, "True", ScheduleReason.BACKUP_MISSING, message)
 
 
-def _outdated(view: ScheduleView) -> list[BackupRecord]:
-    """Return the CCFBackups to delete: those that expired, and all failed ones except the most recent few."""
-    backups = view.backups
-    expired = {name for one in backups for name in one.status.removed} | _expired_volume_snapshots(view)
-    failed = [one for one in backups if is_finished(one.status) and one.status.completed_at is None]
-    old = sorted(failed, key=lambda one: one.created_at, reverse=True)[FAILED_KEPT:]
-    return [one for one in backups if one.name in expired or one in old]
+def _with_problems(view: ScheduleView, plan: SchedulePlan, *problems: Problem) -> SchedulePlan:
+    """Return the plan with a status that reports these problems. The first one becomes the last failure."""
+    status = plan.status.model_copy(deep=True)
+    if problems:
+        message = join_sentences(*(one.message for one in problems))
+        _set(status, view, ScheduleCondition.FAILING, "True", problems[0].reason, message)
+        status.last_failure = _as_failure(view, problems[0])
+    else:
+        _set(status, view, ScheduleCondition.FAILING, "False", ScheduleReason.NO_FAILURE)
+    return replace(plan, status=status, problems=problems)
 
 
-def _set(status: CCFBackupScheduleStatus, now: datetime, value: str, reason: str, message: str) -> None:
-    since = transition_time(status.condition(ScheduleCondition.SCHEDULED), value, now)
-    status.conditions = [
-        Condition(
-            type=ScheduleCondition.SCHEDULED, status=value, reason=reason, message=message, last_transition_time=since
-        )
-    ]
+def _as_failure(view: ScheduleView, problem: Problem) -> ScheduleFailure:
+    """Return the failure to record. A problem without a time of its own gets the time when it was first reported."""
+    before, failing = view.status.last_failure, view.status.condition(ScheduleCondition.FAILING)
+    first_reported = view.now
+    if before is not None and (before.reason, before.backup) == (problem.reason, problem.backup):
+        first_reported = before.at if failing is not None and failing.status == "True" else view.now
+    return ScheduleFailure(
+        reason=problem.reason, backup=problem.backup, message=problem.message, at=problem.at or first_reported
+    )
+
+
+def _set(
+    status: CCFBackupScheduleStatus,
+    view: ScheduleView,
+    kind: ScheduleCondition,
+    value: str,
+    reason: str,
+    message: str = "",
+) -> None:
+    since = transition_time(view.status.condition(kind), value, view.now)
+    condition = Condition(type=kind, status=value, reason=reason, message=message, last_transition_time=since)
+    conditions = (condition if one is kind else status.condition(one) for one in ScheduleCondition)
+    status.conditions = [one for one in conditions if one is not None]

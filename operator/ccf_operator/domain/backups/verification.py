@@ -6,7 +6,8 @@ from datetime import datetime
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.contract.backup_report import BackupReport
-from ccf_operator.domain.backups.conditions import record_content, set_verified
+from ccf_operator.domain.backups.adoption import is_backup_snapshot, is_search_pending
+from ccf_operator.domain.backups.conditions import awaits_adoption, record_content, set_verified
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartVerifier, plan_backup_pod
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import SERVING
@@ -19,8 +20,11 @@ def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, reques
     """Return whether a completed backup is being verified, or must be verified now regardless of the interval.
 
     It must be verified now if `request`, the value of the annotation that requests a verification, is new. A
-    VolumeSnapshot backup that was never verified must be too, unless the spec turns verification off.
+    VolumeSnapshot backup that was never verified must be too, unless the spec turns verification off. For a recreated
+    backup that has no copy, the result is whether the search for that copy is pending.
     """
+    if awaits_adoption(status):
+        return is_search_pending(status, request)
     last = status.verification
     unverified = status.snapshot_source is not None and spec.verify is not Verification.NONE and not last.attempts
     return status.completed_at is not None and (
@@ -39,6 +43,8 @@ def verification_due_at(
         return None
     if last.failures and last.ended_at is not None:
         return last.ended_at + BACKUP_BACKOFF.delay(last.failures)
+    if _is_newly_adopted(status):
+        return now
     return (status.verified_at or status.completed_at) + spec.verify_interval if spec.verify_interval else None
 
 
@@ -77,7 +83,13 @@ def _is_postponed(view: BackupView) -> bool:
     """Return whether a periodic verification must wait for a recovery, a restore or another verification."""
     if is_verification_pending(view.spec, view.status, view.verify_request):
         return False
+    if _is_newly_adopted(view.status):  # Before a restore, administrators need to know which backups are intact.
+        return view.another_is_being_verified or view.network is None
     return view.another_is_being_verified or (view.network is not None and view.network.phase not in SERVING)
+
+
+def _is_newly_adopted(status: CCFBackupStatus) -> bool:
+    return status.is_adopted and status.verified_at is None
 
 
 def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
@@ -101,7 +113,10 @@ def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
 
 def _report_without_pod(view: BackupView) -> BackupReport | None:
     snapshot = view.volume_snapshot
-    if view.status.snapshot_source is not None and (snapshot is None or snapshot.backup_uid != view.uid):
+    exists = snapshot is not None and (
+        is_backup_snapshot(view, snapshot) if view.status.is_adopted else snapshot.backup_uid == view.uid
+    )
+    if view.spec.destination.volume_snapshot is not None and not exists:
         return BackupReport(verified=False, problem="The backup's VolumeSnapshot no longer exists.")
     if view.network is None:
         return BackupReport(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 
 from ccf_operator.api.backup import BackupReason, SnapshotSource
+from ccf_operator.domain.backups.adoption import adopt_earlier_snapshot
 from ccf_operator.domain.backups.conditions import set_complete, set_incomplete
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, TakeSnapshot
 from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle
@@ -34,6 +35,8 @@ def decide_volume_snapshot(view: BackupView) -> BackupPlan:
         return BackupPlan(status, create=TakeSnapshot(node.volume))
     about = f"VolumeSnapshot {snapshot.name}"
     if source is None or snapshot.backup_uid != view.uid:
+        if adopt_earlier_snapshot(status, view, snapshot):
+            return BackupPlan(status)
         set_incomplete(
             status,
             BackupReason.FAILED,

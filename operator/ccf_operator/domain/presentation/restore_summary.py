@@ -9,7 +9,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes
-from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes
+from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes, step_after_ignoring
 from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, scanner_name
@@ -22,10 +22,10 @@ from ccf_operator.domain.presentation.message import (
     decision_step,
     for_decision,
     for_person,
-    join_sentences,
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.status_repair.rebuild_status import runs_without_status
 from ccf_operator.domain.status_repair.stale_status import describe_evidence
 from ccf_operator.model import names
@@ -175,7 +175,7 @@ def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: st
         )
         text = "To abandon that service permanently and start a new one, run:"
         return for_decision(Action.IGNORE, restore, decision_step(context, text, Action.IGNORE, token))
-    text = "To ignore these volumes permanently and start a new service, run:"
+    text = f"To ignore these volumes permanently and {step_after_ignoring(context)}, run:"
     if context.status.outdated is not None:
         text = "To permanently ignore the volumes that the status does not list, run:"
     ignore = decision_step(context, text, Action.IGNORE, token)
@@ -188,5 +188,7 @@ def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: st
         return for_decision(Action.ADOPT, find_out, *choices, ignore)
     if any(volume.service is not None for volume in found.volumes):
         adopt = decision_step(context, "To recover the service from these volumes, run:", Action.ADOPT, token)
-        return for_decision(Action.ADOPT, adopt, ignore)
+        is_restored = names.restored_volume(context.name, context.uid) in {volume.name for volume in found.volumes}
+        change = [Step("To restore another backup instead, change spec.restore.")] if is_restored else []
+        return for_decision(Action.ADOPT, adopt, *change, ignore)
     return for_decision(Action.IGNORE, ignore)

@@ -13,12 +13,14 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.volume_annotation import write_annotation
 from ccf_operator.domain.adoption.orphaned_volumes import has_started_network, orphaned_claims
+from ccf_operator.domain.adoption.restored_volume import is_for_current_spec, superseded_claim
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import Effect, FillVolume, ShowVolume
+from ccf_operator.domain.effects import Effect, FillVolume, HideVolume, ShowVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
 from ccf_operator.domain.helper_pods.outcome import State, classify
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import Observation, PodView
+from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 
@@ -36,23 +38,33 @@ def awaits_backup(context: ReadOnlyContext) -> bool:
 
 
 def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Run the pod that restores the backup to a new volume, and label the volume when the pod succeeds."""
+    """Run the pod that restores the backup to a new volume, and label the volume when the pod succeeds.
+
+    If `spec.restore` changes, the pod is replaced. A volume that is already labeled loses its label and its annotation
+    before the next pod starts, so that the annotation never describes other data than the volume holds.
+    """
     wanted = []
-    if awaits_backup(context):
+    if (superseded := superseded_claim(context)) is not None:
+        yield HideVolume(superseded.name, superseded.uid)
+    elif awaits_backup(context):
         pod, volume = _restorer(context.observation), names.restored_volume(context.name, context.uid)
-        report = _report(pod) if pod is not None else None
+        outdated = pod is not None and not is_for_current_spec(context.observation, pod.spec_digest)
+        report = _report(pod) if pod is not None and not outdated else None
         annotation = report.annotation if report is not None else None
-        wanted.append(
-            WantedPod(names.restorer(context.name, context.uid), FillVolume(volume), keep=annotation is not None)
-        )
+        name = names.restorer(context.name, context.uid)
+        wanted.append(WantedPod(name, FillVolume(volume), keep=annotation is not None, outdated=outdated))
         if annotation is not None:
-            yield ShowVolume(volume, write_annotation(annotation))
+            with_digest = annotation.model_copy(update={"restore_digest": restore_digest(context.spec)})
+            yield ShowVolume(volume, write_annotation(with_digest))
     yield from helper_pod_changes(context.observation, wanted, Kind.RESTORER)
 
 
 def describe_restore(observation: Observation) -> tuple[str, bool]:
     """Return a message about the progress of the restore, and whether the latest attempt failed."""
     pod = _restorer(observation)
+    is_superseded = names.restored_volume(observation.name, observation.uid) in observation.claims
+    if is_superseded or (pod is not None and not is_for_current_spec(observation, pod.spec_digest)):
+        return "The operator is starting the restore again, because spec.restore has changed.", False
     if pod is None:
         return "The operator is creating a volume to restore the backup to.", False
     report, outcome = _report(pod), classify(Kind.RESTORER, pod, observation.now, observation.spec.recovery)

@@ -64,6 +64,13 @@ def test_what_the_pod_says_is_in_the_status() -> None:
     assert decide(plan.status) == BackupPlan(plan.status)
 
 
+@pytest.mark.parametrize("failed", [True, False])
+def test_a_retention_failure_is_recorded_apart_from_other_warnings(failed):
+    report = BackupReport(TxID(2, 90), verified=True, problem="Access denied.", retention_failed=failed)
+    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(report)))
+    assert plan.status.retention_problem == ("Access denied." if failed else None)
+
+
 def test_a_copy_that_does_not_read_is_there_and_damaged() -> None:
     said = BackupReport(TxID(2, 90), verified=False, problem="ledger_1-42.committed is gone")
     plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said), code=1))
@@ -163,3 +170,11 @@ def test_a_copy_outlives_its_node_and_not_its_machine(evidence: TerminationEvide
     status.nodes[1].ended = Ended(evidence=evidence, at=START)
     plan = decide(CCFBackupStatus(attempts=1, node="n1"), backup_pod(), network=status)
     assert plan.status.failures == len(plan.delete) == failures
+
+
+def test_a_backup_that_is_refused_for_its_branch_is_not_retried() -> None:
+    report = BackupReport(problem="Set another prefix.", failure=Failure.OTHER_BRANCH)
+    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(report), code=1))
+    assert (condition(plan), is_finished(plan.status)) == (("False", "OtherBranch"), True)
+    assert [one.reason for one in backup_events(CCFBackupStatus(), plan.status)] == ["OtherBranch"]
+    assert decide(plan.status, now=10**6).create is None

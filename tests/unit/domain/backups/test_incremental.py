@@ -1,35 +1,40 @@
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
-from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
-from ccf_operator.domain.backups.conditions import set_verified
-from ccf_operator.domain.backups.incremental import EarlierBackup, trusted_manifest
-from unit.domain.given import at
+from ccf_operator.api.backup import CCFBackupSpec
+from ccf_operator.domain.backups.incremental import trusted_manifest
+from unit.domain.backups.given_schedule import COPY, backup, hour
+
+ELSEWHERE = {"persistentVolumeClaim": {"claimName": "elsewhere"}}
+WANTED = CCFBackupSpec.model_validate(COPY)
 
 
-def backup(
-    began: int, read: int | None, damage: str | None = None, network: str = "bank", to: str = "kept"
-) -> EarlierBackup:
-    spec = CCFBackupSpec.model_validate(
-        {"network": network, "destination": {"persistentVolumeClaim": {"claimName": to}}}
-    )
-    status = CCFBackupStatus(manifest_digest=f"of {began}")
-    if read is not None:
-        set_verified(status, damage, at(read))
-    return EarlierBackup(at(began), spec, status)
+def other(at, tx_id="2.20", spec=None, **fields):
+    one = backup(at, tx_id, **{"manifest_digest": "other", "service_key": "current", **fields})
+    return replace(one, spec=CCFBackupSpec.model_validate({**COPY, **(spec or {})}))
 
 
 @pytest.mark.parametrize(
     ("another", "base"),
     [
-        pytest.param(backup(20, 21), "of 20", id="the newest"),
-        pytest.param(backup(20, None), "of 10", id="one that nobody has read"),
-        pytest.param(backup(20, 21, to="elsewhere"), "of 10", id="another place"),
-        pytest.param(backup(20, 21, network="other"), "of 10", id="another network"),
-        pytest.param(backup(1, 5, "rot"), "of 10", id="damage that a backup has followed"),
-        pytest.param(backup(1, 11, "rot"), None, id="damage found since the newest began"),
+        pytest.param(other(11), "other", id="further"),
+        pytest.param(other("manual", completed=hour(1)), "other", id="further, with an earlier clock"),
+        pytest.param(other(11, "2.5"), "first", id="later, but not as far"),
+        pytest.param(other("manual", service_key="abandoned"), "first", id="further on another branch"),
+        pytest.param(other(11, verdict="NotRead"), "first", id="not verified"),
+        pytest.param(other(11, spec={"destination": ELSEWHERE}), "first", id="another destination"),
+        pytest.param(other(11, spec={"network": "other"}), "first", id="another network"),
+        pytest.param(other(1, verdict="Damaged", completed=hour(9)), "first", id="damage found before the base"),
+        pytest.param(other(1, verdict="Damaged", completed=hour(10.1)), None, id="damage found since it was due"),
     ],
 )
-def test_what_an_incremental_backup_goes_on_from(another: EarlierBackup, base: str | None) -> None:
-    assert trusted_manifest(backup(30, None).spec, [backup(10, 12), another]) == base
+def test_the_base_of_an_incremental_backup(another, base):
+    first = backup(10, "2.10", completed=hour(10.5), manifest_digest="first", service_key="current")
+    assert trusted_manifest(WANTED, [first, another], "current") == base
+
+
+def test_a_manual_backup_is_no_base_while_another_backup_is_damaged():
+    assert trusted_manifest(WANTED, [other("manual"), other(1, verdict="Damaged")], "current") is None

@@ -1,165 +1,151 @@
-"""When the next backup of a schedule is due, and what becomes of the records of earlier ones."""
+"""When a schedule creates a backup, which backup is the newest, and which CCFBackups are deleted."""
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
-from typing import Any
+from itertools import permutations
 
 import pytest
 
-from ccf_operator.api.backup import CCFBackupStatus, SnapshotSource
-from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleCondition
-from ccf_operator.api.status import Condition
-from ccf_operator.domain.backups.schedules import (
-    FAILED_KEPT,
-    BackupRecord,
-    SchedulePlan,
-    ScheduleView,
-    decide_schedule,
-    last_due,
-    next_due,
-    record_refusal,
-)
-from ccf_operator.model.txid import TxID
-
-NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)  # a Sunday
+from ccf_operator.api.backup import SnapshotSource
+from ccf_operator.domain.backups.expiry import FAILED_KEPT
+from ccf_operator.domain.backups.records import newest
+from ccf_operator.domain.backups.schedules import decide_schedule, record_refusal
+from unit.domain.backups.given_schedule import NOON, backup, failed, hour, name_at, pending, state, view
 
 
-@pytest.mark.parametrize(
-    ("schedule", "since", "now", "due", "following"),
-    [
-        ("0 * * * *", "03-01 11:30", "03-01 11:59", None, "03-01 12:00"),
-        ("0 * * * *", "03-01 11:30", "03-01 12:00", "03-01 12:00", "03-01 13:00"),
-        ("0 * * * *", "03-01 12:00", "03-01 12:30", None, "03-01 13:00"),
-        ("0 * * * *", "03-01 02:00", "03-01 12:30", "03-01 12:00", "03-01 13:00"),  # of those missed the last alone
-        ("*/15 * * * *", "03-01 12:00", "03-01 12:16", "03-01 12:15", "03-01 12:30"),
-        ("30 2 * * MON", "02-28 00:00", "03-01 12:00", None, "03-02 02:30"),
-        ("0 0 L * *", "02-01 00:00", "03-01 12:00", "02-28 00:00", "03-31 00:00"),
-        ("30 2 29 3 *", "03-28 00:00", "03-30 00:00", "03-29 02:30", None),  # clocks of Europe skip it, UTC does not
-    ],
-)
-def test_when_a_backup_is_due(schedule: str, since: str, now: str, due: str | None, following: str | None) -> None:
-    moment = at(now)
-    assert last_due(schedule, at(since), moment) == (at(due) if due is not None else None)
-    if following is not None:
-        assert next_due(schedule, moment) == at(following)
-
-
-def at(text: str) -> datetime:
-    return datetime.fromisoformat(f"2026-{text}+00:00")
-
-
-def backup(name: str, made: datetime = NOON, tx_id: str | None = "2.10", **fields: Any) -> BackupRecord:
-    """One that is verified; without a TxID, one that has failed."""
-    complete = tx_id is not None
-    conditions = [condition("Complete", str(complete), "Copied" if complete else "Failed")]
-    conditions += [condition("Verified", "True", "Whole")] if complete else []
-    completed = made if complete else None
-    return BackupRecord(
-        name, name, made, CCFBackupStatus(conditions=conditions, tx_id=tx_id, completed_at=completed, **fields)
-    )
-
-
-def condition(kind: str, status: str, reason: str) -> Condition:
-    return Condition(type=kind, status=status, reason=reason, last_transition_time=NOON)
-
-
-def view(*backups: BackupRecord, now: datetime = NOON, last: datetime | None = None, **spec: Any) -> ScheduleView:
-    wanted = {
-        "network": "bank",
-        "schedule": "0 * * * *",
-        "destination": {"persistentVolumeClaim": {"claimName": "kept"}},
-        "retention": {"keepLast": 2},
-        **spec,
-    }
-    return ScheduleView(
-        name="hourly",
-        created_at=NOON - timedelta(minutes=30),
-        spec=CCFBackupScheduleSpec.model_validate(wanted),
-        status=CCFBackupScheduleStatus(last_scheduled_at=last),
-        backups=backups,
-        now=now,
-    )
-
-
-def state(plan: SchedulePlan) -> tuple[str, str]:
-    found = plan.status.condition(ScheduleCondition.SCHEDULED)
-    assert found is not None
-    return found.status, found.reason
-
-
-def test_a_backup_is_made_once_for_each_time() -> None:
+def test_one_backup_is_created_for_each_time():
     plan = decide_schedule(view())
     assert plan.make == "hourly-20260301-1200"
-    assert plan.status.last_scheduled_at == NOON
-    assert plan.status.next_at == NOON + timedelta(hours=1)
+    assert (plan.status.last_scheduled_at, plan.status.next_at) == (NOON, hour(13))
     assert decide_schedule(view(last=NOON)).make is None
 
 
-def test_one_that_was_made_before_the_status_said_so_is_not_made_again() -> None:
-    unfinished = BackupRecord("hourly-20260301-1200", "uid", NOON, CCFBackupStatus())
-    plan = decide_schedule(view(unfinished))
-    assert plan.make is None
-    assert plan.status.last_scheduled_at == NOON
+def test_the_name_uses_utc_in_any_time_zone():
+    assert decide_schedule(view(schedule="0 21 * * *", timeZone="Asia/Tokyo")).make == "hourly-20260301-1200"
 
 
-def test_no_backup_is_made_beside_one_that_still_waits() -> None:
-    """While a network is away for a day, a single one waits for it."""
-    waits = BackupRecord("hourly-20260301-1100", "uid", NOON - timedelta(hours=1), CCFBackupStatus())
-    held = decide_schedule(view(waits, last=NOON - timedelta(hours=1)))
-    assert held.make is None
-    assert state(held) == ("False", "Waiting")
-    finished = backup(waits.name)
-    assert decide_schedule(view(finished, last=held.status.last_scheduled_at)).make == "hourly-20260301-1200"
+def test_an_interval_counts_from_the_creation_and_then_from_the_last_backup():
+    first = decide_schedule(view(schedule="@every 25m"))
+    assert (first.make, first.status.next_at) == ("hourly-20260301-1155", hour(12 + 20 / 60))
+    assert decide_schedule(view(schedule="@every 25m", status=first.status)).status == first.status
 
 
-def test_a_schedule_that_makes_none_says_why() -> None:
-    assert state(decide_schedule(view(suspend=True))) == ("False", "Suspended")
-    nonsense = decide_schedule(view(schedule="0 25 * * *"))
-    assert state(nonsense) == ("False", "InvalidSchedule")
-    assert nonsense.make is None
+def test_a_backup_that_was_created_before_a_crash_is_not_created_again():
+    plan = decide_schedule(view(pending(12)))
+    assert (plan.make, plan.status.last_scheduled_at) == (None, NOON)
 
 
-def test_a_backup_that_was_refused_stays_due() -> None:
-    before = view()
-    status = record_refusal(before, decide_schedule(before), "exceeded quota")
-    assert status.last_scheduled_at is None
-    assert "exceeded quota" in status.conditions[0].message
-
-
-def test_the_newest_verified_backup_is_named() -> None:
-    hour = timedelta(hours=1)
-    plan = decide_schedule(
-        view(backup("b", NOON - hour, "2.20"), backup("a", NOON - 2 * hour), backup("c", tx_id=None))
-    )
-    assert plan.status.verified is not None
-    assert (plan.status.verified.name, plan.status.verified.tx_id) == ("b", TxID(2, 20))
-
-
-def test_records_go_with_their_copies_and_failures_but_for_the_last() -> None:
-    failures = [backup(f"failed-{n}", NOON + timedelta(hours=n), None) for n in range(FAILED_KEPT + 1)]
-    plan = decide_schedule(view(backup("a"), backup("b", removed=["a", "made by hand"]), *failures))
-    assert [one.name for one in plan.delete] == ["a", "failed-0"]
+def test_no_backup_is_created_while_another_is_unfinished():
+    held = decide_schedule(view(pending(11), last=hour(11)))
+    assert (held.make, state(held, "Scheduled")) == (None, ("False", "Waiting"))
+    assert decide_schedule(view(backup(11), status=held.status)).make == name_at(12)
 
 
 @pytest.mark.parametrize(
-    ("verdicts", "networks", "verify", "deleted"),
+    ("spec", "reason"),
     [
-        ("Whole Whole Whole", "aaa", "Full", ["0"]),
-        ("NotRead NotRead Whole", "aaa", "Full", ["0"]),
-        ("Whole Whole NotRead", "aaa", "Full", []),
-        ("Whole Whole Damaged", "aaa", "Full", []),
-        ("Whole Damaged Whole", "aaa", "Full", ["1"]),
-        ("Whole Whole Whole", "abb", "Full", []),
-        ("NotRead NotRead NotRead", "aaa", "None", ["0"]),
+        ({"suspend": True}, "Suspended"),
+        ({"schedule": "0 25 * * *"}, "InvalidSchedule"),
+        ({"timeZone": "Mars/Olympus"}, "UnknownTimeZone"),
     ],
 )
-def test_which_volume_snapshots_go_where_two_are_kept(
-    verdicts: str, networks: str, verify: str, deleted: list[str]
-) -> None:
-    backups = []
-    for number, (verdict, network) in enumerate(zip(verdicts.split(), networks, strict=True)):
-        source = SnapshotSource(network_uid=network, volume="v", generation=0, requested_at=NOON)
-        backups.append(one := backup(str(number), NOON + timedelta(hours=number), snapshot_source=source))
-        one.status.conditions[-1] = condition("Verified", str(verdict == "Whole"), verdict)
-    assert [one.name for one in decide_schedule(view(*backups, verify=verify)).delete] == deleted
+def test_a_schedule_reports_why_it_creates_no_backups(spec, reason):
+    plan = decide_schedule(view(**spec))
+    assert (plan.make, state(plan, "Scheduled")) == (None, ("False", reason))
+
+
+def test_a_refused_backup_stays_due():
+    before = view()
+    refused = record_refusal(before, decide_schedule(before), "exceeded quota")
+    assert refused.status.last_scheduled_at is None
+    assert "exceeded quota" in refused.status.conditions[0].message
+    assert (refused.status.last_failure.reason, refused.status.last_failure.backup) == ("Refused", name_at(12))
+    later = view(status=refused.status, now=hour(12.1))
+    assert record_refusal(later, decide_schedule(later), "exceeded quota").status == refused.status
+
+
+def of(service, recoveries=0, first="a"):
+    return {"service_key": service, "recovery_count": recoveries, "first_service_key": first}
+
+
+@pytest.mark.parametrize(
+    ("winner", "others"),
+    [
+        pytest.param(backup(10, "2.20"), [backup(9, completed=hour(30)), failed(11)], id="wrong clock"),
+        pytest.param(backup(9, "2.20"), [backup(10, "2.15")], id="later backup of a lagging node"),
+        pytest.param(backup(10), [backup(9, completed=hour(30))], id="idle network"),
+        pytest.param(backup(9), [backup(10, "2.20", "Damaged"), backup(11, "2.30", "NotRead")], id="not verified"),
+        pytest.param(backup(10, "4.8", **of("b", 1)), [backup(9, "2.90", **of("a"))], id="recovery with a loss"),
+        pytest.param(backup(10, "4.8", **of("d", 1)), [backup(9, "9.90", **of("c", 2))], id="restored older backup"),
+        pytest.param(backup(10, "2.5", **of("x", 0, "x")), [backup(9, "2.90", **of("a"))], id="recreated network"),
+    ],
+)
+def test_the_ledger_decides_which_backup_is_newest(winner, others):
+    for backups in permutations([winner, *others]):
+        verified = decide_schedule(view(*backups)).status.verified
+        assert (verified.name, verified.tx_id) == (winner.name, winner.status.tx_id)
+
+
+def test_manual_backups_are_ordered_by_position_within_the_current_service():
+    scheduled, recovered = backup(10, "2.20", **of("a")), backup("manual", "4.30", completed=hour(1), **of("b", 1))
+    abandoned = backup("abandoned", "9.90", **of("c", 2))
+    assert newest([scheduled, recovered]) is recovered
+    assert newest([scheduled, recovered, abandoned], "b") is recovered
+
+
+def test_removed_backups_and_the_earliest_failed_ones_are_deleted():
+    failures = [failed(at) for at in range(1, FAILED_KEPT + 2)]
+    failures[0].status.failed_at = hour(30)
+    plan = decide_schedule(view(backup(10), backup(11, removed=[name_at(10), "manual"]), *failures))
+    assert [one.name for one in plan.delete] == [name_at(10), name_at(1)]
+
+
+def snapshot(at, tx_id="2.10", verdict="Whole", network="a", **fields):
+    """Return a VolumeSnapshot backup. A later one has earlier timestamps, as after a wrong clock is corrected."""
+    source = SnapshotSource(network_uid=network, volume="v", generation=0, requested_at=hour(-at))
+    known = None if verdict == "NotRead" else tx_id
+    return backup(at, known, verdict, completed=hour(-at), snapshot_source=source, **fields)
+
+
+def deleted(backups, **spec):
+    names = {one.name for one in decide_schedule(view(*backups, **spec)).delete}
+    return [number for number, one in enumerate(backups) if one.name in names]
+
+
+@pytest.mark.parametrize(
+    ("verdicts", "networks", "verify", "expected"),
+    [
+        ("Whole Whole Whole", "aaa", "Full", [0]),
+        ("NotRead NotRead Whole", "aaa", "Full", [0]),
+        ("Whole Whole NotRead", "aaa", "Full", []),
+        ("Whole Whole Damaged", "aaa", "Full", []),
+        ("Whole Damaged Whole", "aaa", "Full", [1]),
+        ("Whole Whole Whole", "abb", "Full", []),
+        ("NotRead NotRead NotRead", "aaa", "None", [0]),
+        ("Whole Whole NotRead NotRead NotRead", "aaaaa", "None", [0, 2]),
+    ],
+)
+def test_which_volume_snapshots_expire_if_two_are_kept(verdicts, networks, verify, expected):
+    rows = enumerate(zip(verdicts.split(), networks, strict=True))
+    backups = [snapshot(at, verdict=verdict, network=network, verify=verify) for at, (verdict, network) in rows]
+    assert deleted(backups, verify=verify) == expected
+
+
+@pytest.mark.parametrize(
+    ("backups", "expected"),
+    [
+        pytest.param([snapshot(0, "2.10"), snapshot(1, "2.30"), snapshot(2, "2.20")], [0], id="lagging node"),
+        pytest.param([snapshot(0, "2.90"), snapshot(1, "4.20", recovery_count=1)], [], id="recovery with a loss"),
+        pytest.param([snapshot(0, "2.90"), snapshot(1, "4.95", recovery_count=1)], [0], id="recovery"),
+        pytest.param(
+            [snapshot(0, "2.40", "Damaged"), snapshot(1, "2.30"), snapshot(2, "2.20")], [], id="furthest is damaged"
+        ),
+    ],
+)
+def test_the_snapshot_that_reaches_furthest_never_expires(backups, expected):
+    assert deleted(backups, retention={"keepLast": 1}) == expected
+
+
+def test_daily_snapshots_are_counted_by_their_scheduled_day():
+    backups = [snapshot(at) for at in (1, 2, 25, 26, 49, 50)]
+    assert deleted(backups, retention={"keepLast": 1, "keepDaily": 2}) == [0, 1, 2, 4]

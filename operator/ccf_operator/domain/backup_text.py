@@ -1,0 +1,31 @@
+"""Describes restored backups in the same words wherever an administrator or a member approves a restore."""
+
+from __future__ import annotations
+
+from datetime import UTC
+
+from ccf_operator.api.restore_status import RestoredBackup
+from ccf_operator.api.status import NetworkStatus
+
+
+def describe_backup(backup: RestoredBackup) -> str:
+    """Return a noun phrase with the name, the creation time and the TxID of a backup."""
+    name = f"backup {backup.name}" if backup.name is not None else "a backup whose name was not recorded"
+    at = backup.created_at
+    time = f"created at {at.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC" if at is not None else "creation time unknown"
+    return f"{name} ({time}, {f'up to TxID {backup.tx_id}' if backup.tx_id is not None else 'TxID unknown'})"
+
+
+def restored_backups(status: NetworkStatus) -> dict[str, RestoredBackup]:
+    """Return the backups that await adoption, or that the operator is recovering, by PVC name."""
+    if status.orphaned_volumes is not None:
+        return {one.name: one.backup for one in status.orphaned_volumes.volumes if one.backup is not None}
+    return (status.adopted.backups or {}) if status.adopted is not None else {}
+
+
+def describe_backups(backups: dict[str, RestoredBackup]) -> list[str]:
+    """Return a sentence for each backup, followed by its warning. The keys are PVC names."""
+    return [
+        " ".join(filter(None, (f"Volume {volume} holds {describe_backup(backup)}.", backup.warning)))
+        for volume, backup in sorted(backups.items())
+    ]

@@ -1,0 +1,147 @@
+"""Implements the `check` command, which reports whether a recovery would work in a cluster."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+from rich.console import RenderableType
+from rich.text import Text
+
+from ccf_operator.cli import completion_words
+from ccf_operator.cli.connectivity import Route
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.kubectl import Kubectl
+from ccf_operator.cli.manifest_file import read_objects
+from ccf_operator.cli.options import Connectivity, Format, Output, on_cluster
+from ccf_operator.cli.output import Commands, marked, write
+from ccf_operator.cli.preflight.checklist import Checklist, Section
+from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.cli.preflight.grouping import grouped
+from ccf_operator.cli.preflight.manifest import Manifest, parse_manifest
+from ccf_operator.cli.preflight.reads import Cluster, current_namespace
+from ccf_operator.cli.terminal import console
+from ccf_operator.cli.user_files import name_of
+from ccf_operator.model.plurals import counted
+
+Name = Annotated[
+    str | None,
+    typer.Argument(
+        metavar="[NETWORK]",
+        help="Name of the CCFNetwork. The default is every network in the manifest or in the namespace.",
+        autocompletion=completion_words.networks,
+    ),
+]
+File = Annotated[
+    Path | None,
+    typer.Option(
+        *("--filename", "-f"),
+        metavar="FILE",
+        help="Manifest to check before you apply it. It can include the network's ConfigMaps and backup schedules. "
+        "Specify - to read the standard input.",
+    ),
+]
+AsOperator = Annotated[
+    bool,
+    typer.Option(
+        "--as-operator",
+        help="Impersonate the operator's ServiceAccount in the dry runs of pods and PVCs. This also checks its "
+        "permissions, and policies that depend on the user.",
+    ),
+]
+OperatorImage = Annotated[
+    str | None,
+    typer.Option(
+        "--operator-image", metavar="IMAGE", help="The operator's image. The default is that of the running operator."
+    ),
+]
+
+_STYLES = {Result.PASS: "good", Result.WARNING: "warn", Result.FAILURE: "bad", Result.SKIPPED: "dim"}
+_WIDTH = max(map(len, Result))
+
+
+@on_cluster
+async def check(
+    kubectl: Kubectl,
+    name: Name = None,
+    filename: File = None,
+    as_operator: AsOperator = False,
+    operator_image: OperatorImage = None,
+    output: Output = Format.TEXT,
+    connectivity: Connectivity = Route.AUTO,
+) -> None:
+    """Check whether a recovery would work in this cluster.
+
+    The command checks the operator, the CRDs, admission policies, quotas, zones, storage, the members and the backups.
+    It uses reads and server-side dry runs, and changes nothing. A check for which you lack a permission is skipped. The
+    exit code is 10 if a check fails.
+    """
+    objects = read_objects(filename) if filename is not None else []
+    namespace, manifest = await current_namespace(kubectl), Manifest()
+    if filename is not None:
+        manifest = parse_manifest(objects, name_of(filename), namespace, enforced=kubectl.namespace is not None)
+        if not any(name in (None, one["metadata"]["name"]) for one in manifest.networks):
+            raise _missing_network(manifest, name_of(filename), name)
+    checklist = Checklist(Cluster(kubectl), manifest, datetime.now(UTC), operator_image, as_operator, connectivity)
+    sections = await checklist.run(namespace, name)
+    if output is Format.TEXT:
+        for line in report(sections):
+            console().print(line, crop=False)
+    else:
+        write(document(sections), output)
+    if failures := _counts(sections)[Result.FAILURE]:
+        fix = "Apply the fix of each failure, and run the check again."
+        raise Failure(Exit.CHECK_FAILED, f"{counted(failures, 'check')} failed.", fix)
+
+
+def _missing_network(manifest: Manifest, file: str, name: str | None) -> Failure:
+    """Return the error for a manifest that lacks the network. It lists what the manifest has, to reveal a typo."""
+    fix = "provide the manifest of the network, or omit --filename."
+    if networks := sorted({one["metadata"]["name"] for one in manifest.networks}):
+        why = f"{file} contains no CCFNetwork named {name!r}. It contains these networks: {', '.join(networks)}."
+        return Failure(Exit.USAGE, why, f"Correct the name, {fix}")
+    if kinds := sorted({one["kind"] for one in manifest.objects}):
+        why = f"{file} contains no CCFNetwork. It contains these kinds: {', '.join(map(repr, kinds))}."
+        return Failure(Exit.USAGE, why, f"Correct the spelling of the kind, {fix}")
+    return Failure(Exit.USAGE, f"{file} contains no objects.", fix.capitalize())
+
+
+def document(sections: Sequence[Section]) -> dict[str, Any]:
+    """Return the findings for JSON or YAML output."""
+    counts = _counts(sections)
+    return {
+        "summary": {result.value: counts[result] for result in Result},
+        "findings": [
+            {"namespace": section.namespace, "network": section.network, **asdict(one), "result": one.result.value}
+            for section in sections
+            for one in section.findings
+        ],
+    }
+
+
+def report(sections: Sequence[Section]) -> Iterator[RenderableType]:
+    """Yield the lines of the text output."""
+    for section in sections:
+        title = f"Network {section.network}" if section.network is not None else "Installation"
+        yield Text(f"{title} (namespace {section.namespace})", style="title")
+        for group in grouped(section.findings):
+            for label, message in group.lines:
+                text = Text.assemble((label, "head"), f": {message}")
+                yield marked(group.result.value.ljust(_WIDTH), text, _STYLES[group.result])
+            if group.fix is not None:
+                advice, separator, command = group.fix.partition("run: ")
+                yield marked(" " * _WIDTH, f"Fix: {advice}{separator}".rstrip())
+                if command:
+                    yield Commands(((f"    {command}", ""),))
+        yield Text()
+    counts = _counts(sections)
+    yield Text(", ".join(f"{result.value}: {counts[result]}" for result in Result))
+
+
+def _counts(sections: Sequence[Section]) -> Counter[Result]:
+    return Counter(one.result for section in sections for one in section.findings)

@@ -1,0 +1,327 @@
+"""Runs the checks: reads what each one needs, and passes it to the pure rules."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+
+from pydantic import ValidationError
+
+from ccf_operator import __version__
+from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.backup_location import Destination
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
+from ccf_operator.api.obstacle_status import ObstacleReason
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.connectivity import Route
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.network import from_objects
+from ccf_operator.cli.operator_pods import OperatorPod
+from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, storage
+from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
+from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.cli.preflight.manifest import Manifest
+from ccf_operator.cli.preflight.pod_purposes import describe_pods
+from ccf_operator.cli.preflight.quota_usage import with_defaults
+from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.cli.preflight.sample_objects import Sample, fit, network_ref, samples, service_samples
+from ccf_operator.cli.preflight.security_policy import judge_policy
+from ccf_operator.cli.tolerant_reading import known_parts, read_spec, read_status
+from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES
+from ccf_operator.domain.observation import PolicyInputs
+from ccf_operator.domain.spec_references import needed_config_maps
+from ccf_operator.model import labels
+from ccf_operator.model.command_lines import NetworkCommands
+from ccf_operator.model.names import NetworkRef
+
+NETWORK = "network.readable"
+
+_NETWORKS = f"{labels.PLURAL}.{labels.GROUP}"
+_ASSUMED_IMAGE = f"ccf-operator:{__version__}"
+
+
+@dataclass(frozen=True)
+class Section:
+    """The findings for one network or, if `network` is None, for the installation as seen from a namespace."""
+
+    namespace: str
+    network: str | None
+    findings: Sequence[Finding]
+
+
+@dataclass
+class Checklist:
+    """One run of the checks."""
+
+    cluster: Cluster
+    manifest: Manifest
+    now: datetime
+    operator_image: str | None = None
+    as_operator: bool = False
+    route: Route = Route.AUTO
+    _reserved: dict[str, list[Object]] = field(default_factory=dict)
+    """By namespace, the objects that the networks checked so far have yet to create."""
+
+    async def run(self, namespace: str, name: str | None) -> list[Section]:
+        """Check the manifest's networks or, without a manifest, those in the namespace. `name` selects one of them.
+
+        Raises Failure if that network does not exist, and KubectlFailed if the cluster is unreachable.
+        """
+        schemas, pods = await self.cluster.schemas(), await self.cluster.operator()
+        general = self.manifest.unchecked()
+        networks = [one for one in self.manifest.networks if name in (None, one["metadata"]["name"])]
+        if not networks:
+            found = await self._existing(namespace, name)
+            if isinstance(found, Refused):
+                general.append(found.finding(NETWORK))
+            elif not found:
+                message = f"Namespace {namespace} has no CCFNetwork, so only the installation was checked."
+                fix = "Select another namespace with --namespace, or check a manifest with --filename."
+                general.append(Finding(NETWORK, Result.SKIPPED, message, fix))
+            else:
+                networks = found
+        sections = []
+        for space in sorted({one["metadata"]["namespace"] for one in networks} or {namespace}):
+            operators = pods if isinstance(pods, Refused) else installation.watching(pods, space)
+            operator = None if isinstance(operators, Refused) else next(iter(operators), None)
+            own = [one for one in networks if one["metadata"]["namespace"] == space]
+            findings = [
+                *installation.judge_crds(schemas, operators),
+                installation.judge_operator(pods, space),
+                *general,
+            ]
+            if own and operator is None:
+                findings += self._without_operator()
+            for check, kind in (("manifest.config-map", "ConfigMap"), ("manifest.schedule", labels.SCHEDULE_KIND)):
+                findings += [(await self._apply(check, one))[0] for one in self.manifest.of_kind(kind, space).values()]
+            sections.append(Section(space, None, findings))
+            sections += [Section(space, one["metadata"]["name"], await self._network(one, operator)) for one in own]
+            general = []
+        return sections
+
+    async def _existing(self, namespace: str, name: str | None) -> list[Object] | Refused:
+        if name is None:
+            return await self.cluster.items(_NETWORKS, namespace)
+        if (found := await self.cluster.get(_NETWORKS, namespace, name)) is None:
+            fix = "Check the name and --namespace. To check a network before you create it, use --filename."
+            raise Failure(Exit.NOT_FOUND, f"CCFNetwork {name!r} does not exist in namespace {namespace}.", fix)
+        return found if isinstance(found, Refused) else [found]
+
+    def _without_operator(self) -> list[Finding]:
+        found = []
+        if self.operator_image is None:
+            message = f"The operator's image is unknown, so the dry runs use {_ASSUMED_IMAGE} in its place."
+            found.append(Finding("operator.image", Result.SKIPPED, message, "Name the image with --operator-image."))
+        if self.as_operator:
+            message = "The operator's ServiceAccount is unknown, so the dry runs use your identity."
+            found.append(Finding("operator.identity", Result.SKIPPED, message, f"Resolve {installation.RUNNING}."))
+        return found
+
+    async def _apply(self, check: str, raw: Object) -> tuple[Finding, Object | Refused]:
+        response = await self.cluster.try_apply(raw)
+        context = DryRunContext(unapplied=self.manifest.names)
+        return judge_dry_run(check, f"{raw['kind']} {raw['metadata']['name']}", response, context), response
+
+    async def _network(self, raw: Object, operator: OperatorPod | None) -> list[Finding]:
+        name, namespace = raw["metadata"]["name"], raw["metadata"]["namespace"]
+        findings: list[Finding] = []
+        stored: Object | Refused | None = raw
+        if raw in self.manifest.networks:
+            finding, applied = await self._apply("manifest.network", raw)
+            findings.append(finding)
+            stored = await self.cluster.get(_NETWORKS, namespace, name)
+            raw = raw if isinstance(applied, Refused) else applied
+        if isinstance(stored, Refused):  # The network is checked as a new one.
+            findings.append(stored.finding(NETWORK))
+            stored = None
+        try:
+            spec = CCFNetworkSpec.model_validate(known_parts(CCFNetworkSpec, raw.get("spec")))
+            status = from_objects(stored, []).status if stored is not None else NetworkStatus()
+        except ValidationError as error:
+            first = error.errors()[0]
+            message = f"{'.'.join(map(str, ('spec', *first['loc'])))} is invalid: {first['msg']}"
+            return [*findings, Finding(NETWORK, Result.FAILURE, message, "Correct it, so that the other checks run.")]
+        except Failure as failure:
+            return [*findings, Finding(NETWORK, Result.FAILURE, failure.why, failure.fix)]
+        network = network_ref(name, namespace, stored["metadata"]["uid"] if stored is not None else None)
+        backups = await self._backups(network)
+        destinations = [] if isinstance(backups, Refused) else backups.destinations
+        policy = PolicyInputs()
+        if spec.confidential is not None:
+            source = spec.confidential.security_policy.config_map_key_ref
+            finding, policy = judge_policy(spec, await self._config_map(namespace, source.name))
+            findings.append(finding)
+        dry_runs, rendered, admitted = await self._dry_runs(network, spec, destinations, operator, policy)
+        classes = await self.cluster.items("storageclasses", "")
+        machines = await self.cluster.items("nodes", "")
+        return [
+            *findings,
+            *dry_runs,
+            *await self._quota(network, spec, status, rendered, admitted),
+            *await self._services(network, spec, operator),
+            *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
+            *storage.judge_class(spec.storage, classes),
+            storage.judge_access_mode(spec.storage, destinations),
+            *await self._members(network, spec, status),
+            *self._ledgers(network, status, backups),
+        ]
+
+    async def _dry_runs(
+        self,
+        network: NetworkRef,
+        spec: CCFNetworkSpec,
+        destinations: Sequence[Destination],
+        operator: OperatorPod | None,
+        policy: PolicyInputs,
+    ) -> tuple[list[Finding], dict[str, Object], dict[str, Object]]:
+        """Return the findings, and by ID the rendered objects and those that admission returned."""
+        image = self.operator_image or (operator.image if operator is not None else _ASSUMED_IMAGE)
+        user = operator.user if self.as_operator and operator is not None else None
+        ranges = await self.cluster.items("limitranges", network.namespace)
+        known_ranges = [] if isinstance(ranges, Refused) else ranges
+        wanted = [fit(one, spec, known_ranges) for one in samples(spec, network, image, destinations, self.now, policy)]
+        responses = await asyncio.gather(*(self._try_create(one, user) for one in wanted))
+        context = DryRunContext(user is not None, image if image == _ASSUMED_IMAGE else None, self.manifest.names)
+        for_helpers = replace(context, unread_limit_ranges=ranges) if isinstance(ranges, Refused) else context
+        results = list(zip(wanted, responses, strict=True))
+        return (
+            [
+                judge_dry_run(one.id, _describe(one), got, for_helpers if one.is_helper else context)
+                for one, got in results
+            ],
+            {one.id: one.manifest for one in wanted},
+            {one.id: got for one, got in results if not isinstance(got, Refused)},
+        )
+
+    async def _try_create(self, sample: Sample, user: str | None) -> Object | Refused:
+        """Try the sample and then its fallback, in the same way as `controller.helper_pod_creation`."""
+        first = await self.cluster.try_create(sample.manifest, user)
+        if sample.fallback is None or not isinstance(first, Refused) or first.reason not in MAY_CONCERN_RESOURCES:
+            return first
+        second = await self.cluster.try_create(sample.fallback, user)
+        return first if isinstance(second, Refused) and first.reason is ObstacleReason.QUOTA_EXCEEDED else second
+
+    async def _quota(
+        self,
+        network: NetworkRef,
+        spec: CCFNetworkSpec,
+        status: NetworkStatus,
+        rendered: dict[str, Object],
+        admitted: dict[str, Object],
+    ) -> list[Finding]:
+        """Judge the quotas. An object that no dry run returned gets the defaults that admission would add."""
+        namespace, checks = network.namespace, (quota.RECOVERY, quota.NEW_VOLUMES)
+        quotas = await self.cluster.items("resourcequotas", namespace)
+        if isinstance(quotas, Refused):
+            return [quotas.finding(check) for check in checks]
+        pods = await self.cluster.items("pods", namespace, labels.selector_of(network.name)) if quotas else []
+        if isinstance(pods, Refused):
+            return [pods.finding(check) for check in checks]
+        refused = {check: one for check, one in rendered.items() if check not in admitted and one["kind"] == "Pod"}
+        ranges = await self.cluster.items("limitranges", namespace) if quotas and refused else []
+        if isinstance(ranges, Refused):
+            return [ranges.finding(check) for check in checks]
+        objects = rendered | {check: with_defaults(one, ranges) for check, one in refused.items()} | admitted
+        classes = await self.cluster.items("storageclasses", "")
+        if not isinstance(classes, Refused) and (chosen := storage.chosen_class(spec.storage, classes)) is not None:
+            objects["storage.pvc"]["spec"].setdefault("storageClassName", chosen["metadata"]["name"])
+        needs, reserved = quota.demand(spec, status, objects, pods), self._reserved.setdefault(namespace, [])
+        findings = quota.judge_quotas(quotas, needs, reserved, self.now)
+        reserved += needs.initial
+        return findings
+
+    async def _services(self, network: NetworkRef, spec: CCFNetworkSpec, operator: OperatorPod | None) -> list[Finding]:
+        """Try the Services that do not exist yet, and count all of them. A dry run counts an existing one twice."""
+        wanted = {one.id: one.manifest for one in service_samples(spec, network)}
+        found = await self.cluster.items("services", network.namespace)
+        if isinstance(found, Refused):
+            return [found.finding(check) for check in (*wanted, quota.SERVICES)]
+        user = operator.user if self.as_operator and operator is not None else None
+        by_name, findings, existing, missing = {one["metadata"]["name"]: one for one in found}, [], [], []
+        for check, manifest in wanted.items():
+            name = manifest["metadata"]["name"]
+            if name in by_name:
+                existing.append(by_name[name])
+                findings.append(Finding(check, Result.PASS, f"Service {name} exists."))
+            else:
+                missing.append(manifest)
+                response = await self.cluster.try_create(manifest, user)
+                findings.append(judge_dry_run(check, f"Service {name}", response, DryRunContext(user is not None)))
+        quotas = await self.cluster.items("resourcequotas", network.namespace)
+        if isinstance(quotas, Refused):
+            return [*findings, quotas.finding(quota.SERVICES)]
+        reserved = self._reserved.setdefault(network.namespace, [])
+        findings.append(quota.judge_services(quotas, wanted, existing, reserved, self.now))
+        reserved += missing
+        return findings
+
+    async def _config_map(self, namespace: str, name: str) -> Object | Refused | None:
+        given = self.manifest.of_kind("ConfigMap", namespace)
+        return given.get(name) or await self.cluster.get("configmap", namespace, name)
+
+    async def _members(self, network: NetworkRef, spec: CCFNetworkSpec, status: NetworkStatus) -> list[Finding]:
+        config_maps = {
+            name: await self._config_map(network.namespace, name) for name in sorted(needed_config_maps(spec))
+        }
+        started = status.service.certificate is not None
+        files = members.judge_files(spec, config_maps, started=started)
+        if not started:
+            return [files, members.judge_initial_shares(spec)]
+        try:
+            people, threshold = await self.cluster.consortium(network.namespace, network.name, self.route)
+        except Failure as failure:
+            result = Result.FAILURE if failure.code is Exit.UNSAFE else Result.SKIPPED
+            return [files, Finding(members.SHARES, result, failure.why, failure.fix)]
+        return [files, members.judge_shares(people, threshold)]
+
+    def _ledgers(self, network: NetworkRef, status: NetworkStatus, backups: ledgers.Backups | Refused) -> list[Finding]:
+        commands, started = NetworkCommands(network.name, network.namespace), status.service.certificate is not None
+        volumes = [ledgers.judge_volumes(status, commands)] if started else []
+        if isinstance(backups, Refused):
+            return [*volumes, backups.finding(ledgers.VERIFIED), backups.finding(ledgers.SCHEDULE)]
+        if started:
+            verified = ledgers.judge_verified(backups, status.service.first_key, self.now)
+        else:
+            message, fix = "The service does not exist yet.", "Run the check again after its first backup."
+            verified = Finding(ledgers.VERIFIED, Result.SKIPPED, message, fix)
+        return [*volumes, verified, ledgers.judge_schedules(backups, commands)]
+
+    async def _backups(self, network: NetworkRef) -> ledgers.Backups | Refused:
+        backups = await self.cluster.items(f"{labels.BACKUP_PLURAL}.{labels.GROUP}", network.namespace)
+        schedules = await self.cluster.items(f"{labels.SCHEDULE_PLURAL}.{labels.GROUP}", network.namespace)
+        if isinstance(backups, Refused):
+            return backups
+        if isinstance(schedules, Refused):
+            return schedules
+
+        def own(objects: Sequence[Object]) -> list[tuple[str, Object, Object]]:
+            specs = (one for one in objects if isinstance(one.get("spec"), dict))
+            mine = (one for one in specs if one["spec"].get("network") == network.name)
+            return [(one["metadata"]["name"], one["spec"], one.get("status") or {}) for one in mine]
+
+        statuses = {name: status for name, _, status in own(schedules)}
+        planned = self.manifest.of_kind(labels.SCHEDULE_KIND, network.namespace).values()
+        try:
+            return ledgers.Backups(
+                {
+                    name: (read_spec(CCFBackupSpec, spec, name), read_status(CCFBackupStatus, status, name))
+                    for name, spec, status in own(backups)
+                },
+                {
+                    name: (
+                        read_spec(CCFBackupScheduleSpec, spec, name),
+                        read_status(CCFBackupScheduleStatus, statuses.get(name, {}), name),
+                    )
+                    for name, spec, _ in own([*schedules, *planned])
+                },
+            )
+        except Failure as failure:
+            return Refused(failure.why)
+
+
+def _describe(sample: Sample) -> str:
+    return "a ledger PVC" if sample.manifest["kind"] != "Pod" else describe_pods([sample.id])

@@ -1,0 +1,95 @@
+"""Judges what a recovery could start from: the network's volumes and its backups."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.backup_location import Destination
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleCondition
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.formatting import span
+from ccf_operator.cli.preflight.findings import Finding, Result
+from ccf_operator.model.command_lines import NetworkCommands
+
+VOLUMES, VERIFIED, SCHEDULE = "network.recoverable", "backup.verified", "backup.schedule"
+
+STALE_AFTER = timedelta(days=7)
+"""The age at which the last verified backup gets a warning."""
+
+
+@dataclass(frozen=True)
+class Backups:
+    """The CCFBackups and CCFBackupSchedules of one network, by name."""
+
+    backups: Mapping[str, tuple[CCFBackupSpec, CCFBackupStatus]]
+    schedules: Mapping[str, tuple[CCFBackupScheduleSpec, CCFBackupScheduleStatus]]
+
+    @property
+    def destinations(self) -> list[Destination]:
+        """The destinations of the schedules or, if there are none, of the last completed backup."""
+        completed = {status.completed_at: spec for spec, status in self.backups.values() if status.completed_at}
+        scheduled = [spec.destination for spec, _ in self.schedules.values()]
+        return scheduled or ([completed[max(completed)].destination] if completed else [])
+
+
+def judge_volumes(status: NetworkStatus, commands: NetworkCommands) -> Finding:
+    """Report the operator's Recoverable condition, which covers missing volumes and damaged ledgers."""
+    found = next((one for one in status.conditions if one.type == "Recoverable"), None)
+    fix = f"To see what to do, run: {commands.plugin('status')}"
+    if found is None or found.status not in ("True", "False") or found.reason == "NotOpenYet":
+        return Finding(VOLUMES, Result.SKIPPED, "The operator has not reported whether the volumes are usable.", fix)
+    if found.status == "True" and found.reason == "VolumesPresent":
+        return Finding(VOLUMES, Result.PASS, "Every node has its volume.")
+    result = Result.WARNING if found.status == "True" else Result.FAILURE
+    return Finding(VOLUMES, result, found.message or found.reason, fix)
+
+
+def judge_verified(found: Backups, first_key: str | None, now: datetime) -> Finding:
+    """Judge the last verified backup of the ledger that the service with `first_key` started."""
+
+    def is_own(key: str | None) -> bool:
+        return key is None or first_key is None or key == first_key
+
+    intact, damaged = {}, {}
+    for name, (_, status) in found.backups.items():
+        verified, complete = status.condition(BackupCondition.VERIFIED), status.condition(BackupCondition.COMPLETE)
+        if status.completed_at is not None and verified is not None and is_own(status.first_service_key):
+            if verified.status == "True" and complete is not None and complete.status == "True":
+                intact[name] = status.completed_at
+            elif verified.reason == BackupReason.DAMAGED:
+                damaged[name] = status.completed_at
+    for _, schedule in found.schedules.values():  # Deleting a CCFBackup does not delete the stored copy.
+        if (last := schedule.verified) and last.name not in found.backups and is_own(last.first_service_key):
+            intact[last.name] = last.completed_at
+    fix = "Create and verify a new backup. For the options, run: kubectl ccf backup --help"
+    times = intact | damaged
+    if (newest := max(times, key=times.__getitem__, default=None)) is None:
+        message = "The network has no verified backup. If all volumes are lost, so is the ledger."
+        return Finding(VERIFIED, Result.WARNING, message, fix)
+    if newest in damaged:
+        return Finding(VERIFIED, Result.FAILURE, f"Verification found that the last backup, {newest}, is damaged.", fix)
+    age = now - intact[newest]
+    message = f"The last verified backup, {newest}, was completed {span(max(age, timedelta()))} ago."
+    return (
+        Finding(VERIFIED, Result.WARNING, message, fix)
+        if age > STALE_AFTER
+        else Finding(VERIFIED, Result.PASS, message)
+    )
+
+
+def judge_schedules(found: Backups, commands: NetworkCommands) -> Finding:
+    """Judge whether new backups are taken."""
+    active = {name: status for name, (spec, status) in found.schedules.items() if not spec.suspend}
+    if not active:
+        fix = "Create a CCFBackupSchedule, or set suspend: false in the existing one."
+        return Finding(SCHEDULE, Result.WARNING, "No active CCFBackupSchedule backs up the network.", fix)
+    for name, status in active.items():
+        for kind in (ScheduleCondition.FAILING, ScheduleCondition.OVERDUE):
+            if (condition := status.condition(kind)) is not None and condition.status == "True":
+                message = f"CCFBackupSchedule {name} is {kind.value.lower()}. {condition.message}"
+                fix = f"To see the cause, run: {commands.kubectl('describe', 'ccfbackupschedule', name)}"
+                return Finding(SCHEDULE, Result.FAILURE, message, fix)
+    return Finding(SCHEDULE, Result.PASS, f"CCFBackupSchedule {', '.join(active)} reports no problem.")

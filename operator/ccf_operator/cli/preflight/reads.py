@@ -1,0 +1,108 @@
+"""Sends the requests of the checks. Each is a read or a server-side dry run, and returns its failure as a value."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+from dataclasses import dataclass, field
+
+from ccf_operator.cli import consortium
+from ccf_operator.cli.cluster_access import open_session
+from ccf_operator.cli.connectivity import Route
+from ccf_operator.cli.consortium import ConsortiumMember
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, Object
+from ccf_operator.cli.operator_pods import Lookup, OperatorPod, find_operator
+from ccf_operator.cli.preflight.findings import Refused
+from ccf_operator.model import labels
+
+_CONCURRENT_REQUESTS = 6
+_DRY_RUN = ("--dry-run=server", "--filename", "-", "--output", "json")
+_REQUEST_DETAILS = re.compile(r'error when (?:applying patch:.*error when patching|creating|patching) "STDIN": ')
+"""kubectl's description of its request, which can quote the content of a ConfigMap."""
+
+
+async def current_namespace(kubectl: Kubectl) -> str:
+    """Return the namespace of the flag or else of the context. Raises Failure."""
+    try:
+        found = kubectl.namespace or await kubectl.run("config", "view", "--minify", "--output=jsonpath={..namespace}")
+    except KubectlFailed as error:
+        fix = "Check --kubeconfig and --context, or name the namespace with --namespace."
+        raise Failure(Exit.CLUSTER, str(error), fix) from error
+    return found.strip() or "default"
+
+
+@dataclass
+class Cluster:
+    """Reads from one cluster. Each list is requested only once."""
+
+    kubectl: Kubectl
+    _slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CONCURRENT_REQUESTS))
+    _lists: dict[tuple[str, str, str], list[Object] | Refused] = field(default_factory=dict)
+
+    async def schemas(self) -> dict[str, Object] | Refused:
+        """Return the served schemas of the operator's kinds. Raises KubectlFailed if the cluster is unreachable."""
+        try:
+            document = json.loads(await self.kubectl.run("get", "--raw", f"/openapi/v3/apis/{labels.API_VERSION}"))
+        except KubectlFailed as error:
+            if "(NotFound)" in str(error):
+                return {}
+            if (refused := Refused(str(error))).lacks_permission:
+                return refused
+            raise
+        return {
+            kind["kind"]: schema
+            for schema in ((document.get("components") or {}).get("schemas") or {}).values()
+            for kind in schema.get("x-kubernetes-group-version-kind") or ()
+            if f"{kind['group']}/{kind['version']}" == labels.API_VERSION
+        }
+
+    async def operator(self) -> list[OperatorPod] | Refused:
+        """Return the operator's running pods."""
+        try:
+            lookup, pods = await find_operator(self.kubectl)
+        except KubectlFailed as error:
+            return Refused(str(error))
+        if lookup is Lookup.FORBIDDEN:
+            return Refused("You cannot list pods in all namespaces to find the operator.", forbidden=True)
+        return pods
+
+    async def items(self, kind: str, namespace: str, selector: str = "") -> list[Object] | Refused:
+        """List objects. The namespace is ignored for a cluster-scoped kind."""
+        key = kind, namespace, selector
+        if key not in self._lists:
+            found = await self._json(namespace, "get", kind, f"--selector={selector}", "--output", "json")
+            self._lists[key] = found if isinstance(found, Refused) else found["items"]
+        return self._lists[key]
+
+    async def get(self, kind: str, namespace: str, name: str) -> Object | Refused | None:
+        """Return an object, or None if it does not exist."""
+        return await self._json(namespace, "get", f"{kind}/{name}", "--ignore-not-found", "--output", "json") or None
+
+    async def try_create(self, manifest: Object, user: str | None) -> Object | Refused:
+        """Return the object as the API server would store it. The request impersonates `user` if that is set."""
+        flags = ["--validate=false", *([f"--as={user}"] if user is not None else [])]
+        return await self._json(manifest["metadata"]["namespace"], "create", *_DRY_RUN, *flags, manifest=manifest)
+
+    async def try_apply(self, manifest: Object) -> Object | Refused:
+        """Return the object as the API server would store it after `kubectl apply`."""
+        return await self._json(manifest["metadata"]["namespace"], "apply", *_DRY_RUN, manifest=manifest)
+
+    async def consortium(self, namespace: str, name: str, route: Route) -> tuple[list[ConsortiumMember], int | None]:
+        """Return the members and the recovery threshold that a service reports. Raises Failure."""
+        kubectl = self.kubectl.within(namespace)
+        async with open_session(kubectl, name, connectivity=route) as session:
+            session.require_safe()
+            people = await consortium.members(session)
+            return people, (await session.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
+
+    async def _json(self, namespace: str, *arguments: str, manifest: Object | None = None) -> Object | Refused:
+        try:
+            async with self._slots:
+                stdin = json.dumps(manifest) if manifest is not None else None
+                text = await self.kubectl.within(namespace).run(*arguments, stdin=stdin)
+        except KubectlFailed as error:
+            return Refused(_REQUEST_DETAILS.sub("", str(error)))
+        found: Object = json.loads(text) if text.strip() else {}
+        return found

@@ -1,0 +1,149 @@
+"""Renders one pod of each kind, a PVC and the Services for dry runs, with the functions that the operator uses."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.backup_location import Destination, RestoreSource
+from ccf_operator.api.node_status import Command, Machine, NodeRecord
+from ccf_operator.api.spec import CCFNetworkSpec, Restore
+from ccf_operator.ccf.versions.version import version_or_none
+from ccf_operator.cli.kubectl import Object
+from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.domain.observation import PolicyInputs, SpecReferences
+from ccf_operator.domain.spec_digests import with_policy
+from ccf_operator.model import labels, names
+from ccf_operator.model.names import NetworkRef
+from ccf_operator.model.txid import TxID
+from ccf_operator.render import backup_pods, helper_pods
+from ccf_operator.render.claim import claim
+from ccf_operator.render.helper_pod_builder import fitted
+from ccf_operator.render.node_spec import NodeOrder, Platform
+from ccf_operator.render.pod import pod
+from ccf_operator.render.services import governance_service, services
+from ccf_operator.render.staging_pod import staging_pod
+
+_UID = "00000000-0000-4000-8000-000000000000"
+"""The UID from which the samples' names are derived, so that they differ from those of existing objects."""
+_NAME = "preflight"
+_DEFAULT_DESTINATION = {"persistentVolumeClaim": {"claimName": _NAME}}
+
+
+@dataclass(frozen=True)
+class Sample:
+    """An object for a dry run. `id` is the ID of its finding."""
+
+    id: str
+    manifest: Object
+    fallback: Object | None = None
+    """The pod that the operator tries next if a policy refuses the resources of `manifest`."""
+
+    @property
+    def is_helper(self) -> bool:
+        """Whether the object is a helper pod."""
+        return self.manifest["metadata"]["labels"].get(labels.ROLE) in labels.READERS
+
+
+def network_ref(name: str, namespace: str, uid: str | None) -> NetworkRef:
+    """Return the reference to a network. One that does not exist yet gets a placeholder UID."""
+    return NetworkRef(name, namespace, uid or _UID)
+
+
+def samples(
+    spec: CCFNetworkSpec,
+    network: NetworkRef,
+    image: str,
+    destinations: Sequence[Destination],
+    now: datetime,
+    policy: PolicyInputs | None = None,
+) -> list[Sample]:
+    """Return the samples of a network. `image` is the operator's image.
+
+    The backup pods are rendered for each destination, because it determines their volumes and their ServiceAccount.
+    """
+    volume, policy = names.volume_name(network.name, _UID, 0), policy or PolicyInputs()
+
+    def record(command: Command) -> NodeRecord:
+        return NodeRecord(
+            name=names.node_name(network.name, _UID, 0),
+            volume=volume,
+            generation=1,
+            command=command,
+            join_port=names.JOIN_PORT,
+            planned_at=now,
+            machine=Machine(name=_NAME),
+        )
+
+    def node_pod(command: Command, render: Callable[[NodeOrder], Object] = pod) -> Object:
+        order = NodeOrder(
+            platform=Platform(image),
+            network=network,
+            spec=with_policy(spec, policy.given),
+            record=record(command),
+            lineage=(),
+            recovery_count=0,
+            configuration=(),
+            inputs=SpecReferences(policy=policy),
+            ccf_version=version_or_none(spec.ccf_version),
+        )
+        return render(order)
+
+    node, winner = record(Command.JOIN), node_pod(Command.RECOVER)
+    winner["metadata"]["labels"][labels.ROLE] = labels.Role.WINNER.value
+    probe = ProbeImage(names.image_probe(network.name, _UID))
+    manifests = {
+        "pod.first-node": node_pod(Command.START),
+        "pod.joiner": node_pod(Command.JOIN),
+        "pod.candidate": node_pod(Command.RECOVER),
+        "pod.winner": winner,
+        **({"pod.staging": node_pod(Command.JOIN, staging_pod)} if spec.is_confidential else {}),
+        "pod.probe": helper_pods.image_probe_pod(spec, network, probe),
+        "pod.scanner": helper_pods.scanner_pod(spec, network, image, volume, _UID),
+        "pod.comparer": helper_pods.comparer_pod(spec, network, image, node),
+        "pod.sender": helper_pods.history_sender_pod(spec, network, image, node, node.name, "192.0.2.1", node),
+        "pod.backfill": helper_pods.backfill_pod(spec, network, image, node, names.backfill(node.name, 0)),
+        "pod.scrubber": helper_pods.scrubber_pod(spec, network, image, node, whole=True, remove=()),
+        "pod.spare-scrubber": helper_pods.spare_scrubber_pod(spec, network, image, volume, 1),
+    }
+    found = [Sample(check, manifest) for check, manifest in manifests.items()]
+    if spec.pods.runtime_class_name is not None:
+        found.append(Sample("pod.scrubber", helper_pods.write_checker_pod(spec, network, image, node, TxID(2, 1))))
+    for destination in destinations or [Destination.model_validate(_DEFAULT_DESTINATION)]:
+        found += _backup_samples(spec, network, image, node, destination)
+    found.append(Sample("storage.pvc", claim(spec, network, volume, node.name)))
+    return [one for index, one in enumerate(found) if one not in found[:index]]
+
+
+def service_samples(spec: CCFNetworkSpec, network: NetworkRef) -> list[Sample]:
+    """Return the network's Services, with their real names."""
+    client, nodes = services(network, settings=spec.services)
+    governance = governance_service(network, spec.services)
+    return [Sample("service.client", client), Sample("service.nodes", nodes), Sample("service.governance", governance)]
+
+
+def fit(sample: Sample, spec: CCFNetworkSpec, limit_ranges: Sequence[Object]) -> Sample:
+    """Give a helper pod the resources that the operator chooses when it creates the pod."""
+    if not sample.is_helper:
+        return sample
+    first, second = (fitted(sample.manifest, spec.pods, limit_ranges, like_nodes=like) for like in (False, True))
+    return Sample(sample.id, first, second if second != first and spec.pods.helper_resources is None else None)
+
+
+def _backup_samples(
+    spec: CCFNetworkSpec, network: NetworkRef, image: str, node: NodeRecord, destination: Destination
+) -> Iterator[Sample]:
+    wanted = CCFBackupSpec(network=network.name, destination=destination)
+    backup = backup_pods.BackupOrder(_NAME, _UID, wanted, CCFBackupStatus())
+    source = destination.model_dump(mode="json", by_alias=True, exclude_none=True)
+    if destination.volume_snapshot is None:
+        yield Sample("pod.copier", backup_pods.copier_pod(spec, network, image, node, backup))
+        yield Sample("pod.finder", backup_pods.finder_pod(spec, network, image, names.finder(_UID, 0), backup))
+    else:
+        source = {"volumeSnapshot": {"name": _NAME}}
+    yield Sample("pod.verifier", backup_pods.verifier_pod(spec, network, image, names.verifier(_UID, 0), backup, None))
+    restore = spec.restore or Restore(source=RestoreSource.model_validate(source))
+    restoring = spec.model_copy(update={"restore": restore})
+    yield Sample("pod.restorer", backup_pods.restorer_pod(restoring, network, image, node.volume))

@@ -1,0 +1,81 @@
+"""Judges the StorageClass and the access mode of a network's volumes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ccf_operator.api.backup_location import Destination
+from ccf_operator.api.spec import AccessMode, Storage
+from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+
+CLASS, RECLAIM_POLICY, BINDING_MODE = "storage.class", "storage.reclaim-policy", "storage.binding-mode"
+
+_DEFAULT_MARKS = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
+
+
+def chosen_class(storage: Storage, classes: Sequence[Object]) -> Object | None:
+    """Return the class that a new PVC gets. Of several default classes, Kubernetes uses the newest."""
+    if storage.storage_class_name is not None:
+        return next((one for one in classes if one["metadata"]["name"] == storage.storage_class_name), None)
+    defaults = [one for one in classes if "true" in map((one["metadata"].get("annotations") or {}).get, _DEFAULT_MARKS)]
+    defaults.sort(key=lambda one: one["metadata"]["name"])
+    return max(defaults, key=lambda one: one["metadata"].get("creationTimestamp") or "", default=None)
+
+
+def judge_class(storage: Storage, classes: Sequence[Object] | Refused) -> list[Finding]:
+    """Return the findings about the class of new volumes."""
+    if isinstance(classes, Refused):
+        return [classes.finding(check) for check in (CLASS, RECLAIM_POLICY, BINDING_MODE)]
+    if (found := chosen_class(storage, classes)) is None:
+        wanted = storage.storage_class_name
+        message = f"StorageClass {wanted} does not exist." if wanted else "The cluster has no default StorageClass."
+        fix = "Set spec.storage.storageClassName to an existing class. To list them, run: kubectl get storageclass"
+        blocked = f"Resolve {CLASS}."
+        skipped = (Finding(check, Result.SKIPPED, message, blocked) for check in (RECLAIM_POLICY, BINDING_MODE))
+        return [Finding(CLASS, Result.FAILURE, message, fix), *skipped]
+    name = f"StorageClass {found['metadata']['name']}"
+    return [
+        Finding(CLASS, Result.PASS, f"New volumes use {name}."),
+        _reclaim_policy(name, found),
+        _binding(name, found),
+    ]
+
+
+def _reclaim_policy(name: str, found: Object) -> Finding:
+    if found.get("reclaimPolicy") == "Retain":
+        return Finding(RECLAIM_POLICY, Result.PASS, f"{name} keeps a ledger if its PVC is deleted.")
+    return Finding(
+        RECLAIM_POLICY,
+        Result.WARNING,
+        f"{name} does not have the reclaim policy Retain, so deleting a PVC or the namespace destroys the ledger.",
+        "Use a class with reclaimPolicy: Retain. Set persistentVolumeReclaimPolicy on existing PersistentVolumes.",
+    )
+
+
+def _binding(name: str, found: Object) -> Finding:
+    if found.get("volumeBindingMode") == "WaitForFirstConsumer":
+        return Finding(BINDING_MODE, Result.PASS, f"{name} creates each volume where its pod is scheduled.")
+    return Finding(
+        BINDING_MODE,
+        Result.WARNING,
+        f"{name} binds a volume before its pod is scheduled, so the volume can be in a zone that the pod cannot use.",
+        "Use a class with volumeBindingMode: WaitForFirstConsumer, unless every Kubernetes node can mount each volume.",
+    )
+
+
+def judge_access_mode(storage: Storage, destinations: Sequence[Destination]) -> Finding:
+    """Return whether the access mode allows verification and the scheduled backups."""
+    check = "storage.access-mode"
+    if storage.access_mode is AccessMode.READ_WRITE_ONCE:
+        return Finding(check, Result.PASS, "ReadWriteOnce lets helper pods verify and back up the ledgers.")
+    if any(one.volume_snapshot is None for one in destinations):
+        message = "The backups copy files, but a copier pod cannot mount a ReadWriteOncePod volume."
+        return Finding(check, Result.FAILURE, message, "Use volumeSnapshot as the destination of the backups.")
+    return Finding(
+        check,
+        Result.WARNING,
+        "With ReadWriteOncePod, ledgers are not verified while their nodes run, and each joiner copies the entire "
+        "ledger. The check cannot tell whether the storage driver supports this mode.",
+        "Unless you need this mode, create the network with spec.storage.accessMode: ReadWriteOnce.",
+    )

@@ -1,0 +1,141 @@
+"""Runs `kubectl ccf check` against the real API server, as docs/operate/check-a-cluster.md shows it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+
+import pytest
+import yaml
+
+from ccf_operator import __version__
+from ccf_operator.cli.errors import Exit
+from ccf_operator.model import labels
+from integration.manifests import minimal
+from pages import Reading
+
+RESOURCES = {"requests": {"cpu": "1", "memory": "256Mi"}}
+STORED = "pods,pvc,configmaps,resourcequotas,events,ccfnetworks,ccfbackups,ccfbackupschedules"
+
+
+@pytest.fixture
+def cluster(administrator, namespace):
+    """A restricted namespace with a LimitRange and a quota, and the nodes, storage and operator for a network."""
+    created = []
+
+    def create(path, name, status=None, metadata=None, **fields):
+        body = {"metadata": {"name": name, **(metadata or {})}, **fields}
+        administrator.post(path, json=body).raise_for_status()
+        created.append(f"{path}/{name}")
+        if status is not None:
+            patch(f"{path}/{name}/status", {"status": status})
+
+    def patch(path, body):
+        headers = {"content-type": "application/merge-patch+json"}
+        administrator.patch(path, content=json.dumps(body), headers=headers).raise_for_status()
+
+    here, ready = f"/api/v1/namespaces/{namespace}", [{"type": "Ready", "status": "True"}]
+    env = [{"name": "CCF_OPERATOR_WATCH_NAMESPACES", "value": namespace}]
+    create(
+        f"{here}/pods",
+        "operator",
+        {"phase": "Running", "conditions": ready},
+        {"labels": {labels.NAME: "ccf-operator"}},
+        spec={"containers": [{"name": "operator", "image": f"operator:{__version__}", "env": env}]},
+    )
+    patch(here, {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
+    create(f"{here}/limitranges", "limits", spec={"limits": [{"type": "Container", "max": {"cpu": "1"}}]})
+    counted = {"hard": {"limits.cpu": "2500m"}, "used": {"limits.cpu": "0"}}
+    create(f"{here}/resourcequotas", "quota", counted, spec={"hard": counted["hard"]})
+    for index, zone in enumerate("aabc"):
+        marks = {"labels": {labels.ZONE: zone, "pool": namespace}}
+        create("/api/v1/nodes", f"{namespace}-{index}", {"conditions": ready}, marks)
+        patch(f"/api/v1/nodes/{namespace}-{index}", {"spec": {"taints": None}})
+    retained = {"provisioner": "example.com/disks", "reclaimPolicy": "Retain"}
+    create("/apis/storage.k8s.io/v1/storageclasses", namespace, **retained, volumeBindingMode="WaitForFirstConsumer")
+    yield
+    for path in created:
+        administrator.delete(path)
+
+
+def objects(namespace, member, **pods):
+    pods = {"resources": RESOURCES, "nodeSelector": {"pool": namespace}, **pods}
+    files = {"alice_cert.pem": member.certificate_pem, "alice_enc_pubk.pem": member.encryption_public_key_pem}
+    config_maps = {"bank-members": files, "bank-constitution": {"rules.js": "export function validate() {}"}}
+    return [
+        minimal(pods=pods, storage={"storageClassName": namespace}),
+        *(
+            {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data}
+            for name, data in config_maps.items()
+        ),
+    ]
+
+
+def results(done):
+    assert done.stdout, done.stderr
+    return {one["id"]: one["result"] for one in json.loads(done.stdout)["findings"]}
+
+
+def not_passed(done):
+    return {check: result for check, result in results(done).items() if result != "pass"}
+
+
+def test_policies_and_quotas_are_found_and_nothing_changes(cluster, namespace, members, personal_environment, tmp_path):
+    def shell(command):
+        words = ["sh", "-c", command]
+        return subprocess.run(
+            words, env=personal_environment, cwd=tmp_path, capture_output=True, text=True, check=False
+        )
+
+    def stored():
+        listed = json.loads(shell(f"kubectl get {STORED} -o json").stdout)["items"]
+        return {(one["kind"], one["metadata"]["name"]): one["metadata"]["resourceVersion"] for one in listed}
+
+    page, manifest = Reading("operate/check-a-cluster.md", __file__), tmp_path / "bank.yaml"
+    manifest.write_text(yaml.safe_dump_all(objects(namespace, members[0])))
+    assert shell("kubectl apply -f bank.yaml").returncode == 0
+    before = stored()
+    new = {"members.shares": "warning", "backup.verified": "skipped", "backup.schedule": "warning"}
+
+    # The LimitRange refuses the changed nodes, but the operator would fit the helper pods to it.
+    changed = objects(namespace, members[0], resources={"requests": {"cpu": "500m"}, "limits": {"cpu": "1500m"}})
+    changed[1]["data"]["alice_cert.pem"] = "not a certificate"
+    manifest.write_text(yaml.safe_dump_all(changed))
+    [block] = page.section("Check a manifest")
+    found = results(shell(f"{block.text.strip()} -o json"))
+    assert {found[check] for check in ("pod.candidate", "pod.joiner", "members.files")} == {"failure"}
+    assert {found[check] for check in ("manifest.network", "manifest.config-map", "pod.copier")} == {"pass"}
+
+    # Each pod fits the quota alone. Three nodes do not, because the LimitRange gives each a limit of one CPU.
+    [block] = page.section("Check a network")
+    done = shell(block.text)
+    assert not_passed(done) == new | {"quota.recovery": "failure"}, done.stdout
+    assert done.returncode == Exit.CHECK_FAILED
+    assert stored() == before
+    page.finish()
+
+
+def test_missing_permissions_skip_checks(control_plane, namespace, members, personal_environment, tmp_path):
+    config = yaml.safe_load(control_plane.kubeconfig.read_text())
+    config["users"][0]["user"]["as"] = "unprivileged"
+    (tmp_path / "unprivileged").write_text(yaml.safe_dump(config))
+    command = [
+        "kubectl",
+        "ccf",
+        "check",
+        "-f",
+        "-",
+        "-o",
+        "json",
+        "-n",
+        namespace,
+        "--kubeconfig",
+        tmp_path / "unprivileged",
+    ]
+    manifest = yaml.safe_dump_all(objects(namespace, members[0]))
+    done = subprocess.run(
+        command, input=manifest, env=personal_environment, capture_output=True, text=True, check=False
+    )
+    judged = {check for check, result in results(done).items() if result != "skipped"}
+    assert judged == {"crds.installed", "crds.plugin", "storage.access-mode", "members.files", "members.shares"}
+    assert done.returncode == Exit.DONE

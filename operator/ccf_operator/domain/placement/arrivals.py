@@ -1,0 +1,200 @@
+"""Chooses the volume of a new node, and the terms that guide the scheduler to a place that keeps the nodes spread.
+
+The operator never pins a pod. It tells the scheduler which pods not to count because they will leave, and which zones
+it prefers. It does not reuse a volume in a crowded domain if a new volume can be in a better one.
+
+The operator cannot see whether a zone has free capacity, or whether a new volume can be provisioned. A placement that
+could keep a pod from running is therefore tentative. If it fails, the next joiner tries the other zones, and the one
+after that takes any place that the spec allows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence, Set
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import partial
+
+from ccf_operator.api.node_status import NodeRecord, Placement, PodState
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import FINAL_PHASES, HostView
+from ccf_operator.domain.placement.departures import Outgoing, cost_after
+from ccf_operator.domain.placement.layout import Cost, Layout
+from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.model.labels import ZONE
+
+TENTATIVE_WAIT = timedelta(seconds=30)
+"""How long the pod of a missing node may wait for a tentative placement."""
+
+TENTATIVE_SURGE_WAIT = timedelta(minutes=2)
+"""The same for the extra node of a rollout. No node is missing, so an autoscaler has time to add a Kubernetes node."""
+
+SPARE_VOLUMES_PER_NODE = 2
+"""No volume is created for spreading once the network has this many reusable volumes for each of `spec.nodes`."""
+
+
+@dataclass(frozen=True)
+class Arrival:
+    """A joiner to place. `outgoing` is empty unless it is the extra node of a rollout.
+
+    `retired` names the running nodes that the members have removed. `primary` is the name of the primary.
+    """
+
+    spec: CCFNetworkSpec
+    primary: str
+    outgoing: Outgoing
+    retired: Set[str]
+    is_recovery: bool
+
+
+@dataclass(frozen=True)
+class _Option:
+    """One way to place the joiner. `volume` is None for a new volume."""
+
+    host: HostView
+    volume: VolumeRecord | None
+    leaving: str | None
+    cost: Cost
+    counts_all: bool
+    """Whether the required constraints allow this only if the scheduler also counts the pods that will leave."""
+
+
+def place_joiner(
+    context: ReadOnlyContext, arrival: Arrival, volumes: Sequence[VolumeRecord]
+) -> tuple[VolumeRecord | None, Placement | None]:
+    """Return which of the reusable `volumes` a joiner gets, or None for a new volume, and the joiner's placement.
+
+    `volumes` is in order of preference. There is no placement if the eligible Kubernetes nodes are unknown.
+    """
+    first, pods, observed = next(iter(volumes), None), arrival.spec.pods, context.spec.pods
+    is_same_pool = (pods.node_selector, pods.tolerations) == (observed.node_selector, observed.tolerations)
+    if context.observation.hosts is None or not is_same_pool:
+        return first, None
+    layout = Layout(context.observation)
+    staying = [r for r in context.status.live_nodes() if r.stop is None and r.name not in arrival.retired]
+    full, is_last_try = _earlier_failure(context)
+    search = partial(_options, context, layout, arrival, staying, volumes)
+    options = search(full, is_last_try=False) if not is_last_try else []
+    if not options:
+        is_last_try, options = True, search(frozenset(), is_last_try=True)
+    if not options:
+        return first, Placement()
+    best = chosen = _best(options, arrival)
+    reusing = [option for option in options if option.volume is not None]
+    if reusing and (is_last_try or not _may_add_volume(context, arrival, len(staying), len(volumes))):
+        chosen = _best(reusing, arrival)
+    # A volume whose location is unknown may be as good as a new one.
+    volume = chosen.volume or next((one for one in volumes if one.machine is None), None)
+    leaving = [r.name for r in context.status.nodes if r not in staying and context.pod(r) is not None]
+    uncounted = [] if chosen.counts_all else sorted({*leaving, *filter(None, [chosen.leaving])})
+    may_block = (_is_constrained(layout, arrival) and bool(uncounted)) or (volume is None and first is not None)
+    placement = Placement(uncounted=uncounted, full_zones=sorted(full), tentative=may_block and not is_last_try)
+    # Joiners that are scheduled together would all prefer the same zone. Their constraints keep them apart instead.
+    if len(staying) + 1 >= context.spec.nodes and all(record.machine is not None for record in staying):
+        placement.zones = _preferred_zones(options, best)
+        if placement.zones and (others := search(full | set(placement.zones), is_last_try=is_last_try)):
+            placement.fallback_zones = _preferred_zones(others, _best(others, arrival))
+    return volume, placement
+
+
+def _earlier_failure(context: ReadOnlyContext) -> tuple[frozenset[str], bool]:
+    """Return the zones that could not fit the previous joiner, and whether this joiner must take any place.
+
+    It must after a second failure, or if the zones do not explain the first.
+    """
+    for record in reversed(context.status.nodes):
+        if (before := record.placement) is not None and before.failed:
+            is_unexplained = (
+                not before.zones or record.state is PodState.NOT_CREATED or not context.claim(record.volume)
+            )
+            return frozenset(before.full_zones or before.zones), is_unexplained or bool(before.full_zones)
+    return frozenset(), False
+
+
+def _is_constrained(layout: Layout, arrival: Arrival) -> bool:
+    return layout.has_required_constraints and not arrival.is_recovery
+
+
+def _best(options: Sequence[_Option], arrival: Arrival) -> _Option:
+    """Return the option with the best spread. If there is a tie, the primary stays and a volume is reused."""
+    return min(options, key=lambda it: (it.cost, it.leaving == arrival.primary, it.counts_all, it.volume is None))
+
+
+def _options(
+    context: ReadOnlyContext,
+    layout: Layout,
+    arrival: Arrival,
+    staying: Sequence[NodeRecord],
+    volumes: Sequence[VolumeRecord],
+    full: Set[str],
+    *,
+    is_last_try: bool,
+) -> list[_Option]:
+    """Return each pair of a node to leave and a place outside the `full` zones that the scheduler would accept."""
+    hosts = _expected_hosts(context, layout, staying)
+    running = layout.hosts_of(record for record in context.status.nodes if _is_counted(context, record))
+    everyone = list((running | hosts).values())
+    places: list[tuple[HostView, VolumeRecord | None]] = [
+        *((layout.host(volume.machine), volume) for volume in volumes if volume.machine is not None),
+        *((host, None) for host in layout.free_hosts({host.name for host in everyone})),
+    ]
+    options = []
+    for leaving in arrival.outgoing.candidates or (None,):
+        others = [host for name, host in hosts.items() if name != leaving]
+        for host, volume in places:
+            counts_all = _is_constrained(layout, arrival) and (is_last_try or not layout.admits(host, others))
+            if host.domain(ZONE) not in full and (not counts_all or layout.admits(host, everyone)):
+                cost = cost_after(layout, {**hosts, "": host}, leaving, arrival.outgoing.old, full)
+                options.append(_Option(host, volume, leaving, cost, counts_all))
+    return options
+
+
+def _expected_hosts(context: ReadOnlyContext, layout: Layout, nodes: Sequence[NodeRecord]) -> dict[str, HostView]:
+    """Return the Kubernetes node of each CCF node. An unscheduled node is expected at its volume or the best place."""
+    hosts = layout.hosts_of(nodes)
+    for record in nodes:
+        volume = context.status.volume(record.volume)
+        if record.name not in hosts and volume is not None and volume.machine is not None:
+            hosts[record.name] = layout.host(volume.machine)
+    for record in nodes:
+        if record.name not in hosts and (free := layout.free_hosts({host.name for host in hosts.values()})):
+            hosts[record.name] = min(free, key=lambda host: layout.cost([*hosts.values(), host]))
+    return hosts
+
+
+def _is_counted(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the scheduler counts a node's pod in topology spread constraints."""
+    pod = context.pod(record)
+    return pod is not None and not pod.deleting and pod.phase not in FINAL_PHASES
+
+
+def _may_add_volume(context: ReadOnlyContext, arrival: Arrival, nodes: int, volumes: int) -> bool:
+    """Return whether a joiner may get a new volume although the network, with `nodes` nodes, has reusable `volumes`.
+
+    A new volume must not delay a recovery. Either the recovery already has a majority and does not wait for this
+    joiner, or it has to wait for a new volume anyway.
+    """
+    wanted = context.spec.nodes
+    if volumes >= SPARE_VOLUMES_PER_NODE * wanted:
+        return False
+    return not arrival.is_recovery or nodes >= majority(wanted) or nodes + volumes < wanted
+
+
+def _preferred_zones(options: Sequence[_Option], best: _Option) -> list[str]:
+    """Return the zones that are as good as the best option's, or none if all zones are."""
+    zones = {option.host.domain(ZONE) for option in options}
+    good = {one.host.domain(ZONE) for one in options if (one.leaving, one.cost) == (best.leaving, best.cost)}
+    return sorted(filter(None, good)) if good != zones else []
+
+
+def has_placement_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the pod of a joiner with a tentative placement has waited too long to be scheduled."""
+    if record.placement is None or not record.placement.tentative:
+        return False
+    if record.state not in (PodState.NOT_CREATED, PodState.UNSCHEDULED):
+        return False
+    is_extra = context.status.attempt is None and len(context.status.joined_nodes()) >= context.spec.nodes
+    wait = min(TENTATIVE_SURGE_WAIT if is_extra else TENTATIVE_WAIT, context.spec.recovery.start_deadline)
+    return context.now - record.planned_at > wait

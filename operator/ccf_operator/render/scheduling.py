@@ -1,0 +1,71 @@
+"""Renders the terms that tell the scheduler where the pod of a CCF node may run and should run."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from ccf_operator.api.node_status import Command, NodeRecord, Placement
+from ccf_operator.api.pod_settings import Pods, Spread
+from ccf_operator.domain.placement.topology import spread_constraints
+from ccf_operator.model import labels
+from ccf_operator.model.labels import Role
+from ccf_operator.model.names import NetworkRef
+
+_PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+
+_COUNTED_ROLES = [Role.NODE.value, Role.WINNER.value]
+"""The roles that are spread. Candidates and helper pods are temporary, and must run where their volumes are."""
+
+
+def scheduling_terms(network: NetworkRef, pods: Pods, record: NodeRecord) -> dict[str, Any]:
+    """Return the `affinity` and `topologySpreadConstraints` of a node's pod.
+
+    No term blocks a candidate, because it must run where its volume is. The topology spread constraints also do not
+    block a joiner that the operator has placed for a recovery, because a zone may be down.
+    """
+    placement, is_candidate = record.placement or Placement(), record.command is Command.RECOVER
+    may_block = not is_candidate and (record.attempt is None or record.placement is None)
+    is_exclusive = not is_candidate and pods.host_spread is Spread.REQUIRED
+    affinity = {"podAntiAffinity": _host_spread(network, placement, is_exclusive=is_exclusive)}
+    if placement.zones:
+        weighted = (100, placement.zones), (50, placement.fallback_zones)
+        affinity["nodeAffinity"] = {_PREFERRED: [_prefer(weight, zones) for weight, zones in weighted if zones]}
+    return {
+        "affinity": affinity,
+        "topologySpreadConstraints": [
+            {
+                "maxSkew": one.max_skew,
+                "topologyKey": one.key,
+                "whenUnsatisfiable": "DoNotSchedule" if one.required and may_block else "ScheduleAnyway",
+                "labelSelector": _nodes(network, placement.uncounted),
+            }
+            for one in spread_constraints(pods)
+        ],
+    }
+
+
+def _prefer(weight: int, zones: Sequence[str]) -> dict[str, Any]:
+    in_zones = {"key": labels.ZONE, "operator": "In", "values": list(zones)}
+    return {"weight": weight, "preference": {"matchExpressions": [in_zones]}}
+
+
+def _host_spread(network: NetworkRef, placement: Placement, *, is_exclusive: bool) -> dict[str, Any]:
+    """Return the pod anti-affinity. If hosts may be shared, that of a leaving node is second best after a free one."""
+    everyone = {"topologyKey": labels.HOSTNAME, "labelSelector": _nodes(network)}
+    if is_exclusive:
+        return {"requiredDuringSchedulingIgnoredDuringExecution": [everyone]}
+    staying = {**everyone, "labelSelector": _nodes(network, placement.uncounted)}
+    weighted = [(100, staying), *([(10, everyone)] if placement.uncounted else [])]
+    return {_PREFERRED: [{"weight": weight, "podAffinityTerm": term} for weight, term in weighted]}
+
+
+def _nodes(network: NetworkRef, without: Sequence[str] = ()) -> dict[str, Any]:
+    """Return the label selector for the pods of a network's nodes, except for the named ones."""
+    return {
+        "matchLabels": labels.network_labels(network),
+        "matchExpressions": [
+            {"key": labels.ROLE, "operator": "In", "values": list(_COUNTED_ROLES)},
+            *([{"key": labels.NODE, "operator": "NotIn", "values": list(without)}] if without else []),
+        ],
+    }

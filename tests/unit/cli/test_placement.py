@@ -1,0 +1,48 @@
+"""Tests how the plugin shows the placement and requests a rebalance."""
+
+from __future__ import annotations
+
+from ccf_operator.api.placement_status import NodeMove, PlacementStatus
+from ccf_operator.api.spec import Rollout
+from ccf_operator.cli.commands.status import Observation, document
+from ccf_operator.cli.network import Network
+from ccf_operator.cli.rollout import abort_patch, rebalance_patch
+from ccf_operator.cli.screen import screen
+from ccf_operator.cli.terminal import plain
+from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
+from ccf_operator.domain.steps.summary import update_conditions
+from unit.domain.given import UID, at, view
+from unit.domain.placement.placed_network import placed
+
+
+def network_of(draft):
+    update_conditions(draft, None)
+    for record in draft.status.nodes:
+        if record.machine is not None:
+            record.machine.zone = record.machine.name[0]
+    return Network("bank", "default", UID, draft.spec.model_dump(mode="json", by_alias=True), draft.status, {})
+
+
+def test_status_shows_the_zones_and_what_the_network_survives(wording):
+    network = network_of(placed("a1 a2 b1", "c1"))
+    console = plain(80)
+    with console.capture() as captured:
+        console.print(screen(network, {}, at(0)))
+    assert captured.get().partition("Nodes")[2].partition("Volumes")[0] == wording
+    status = document(Observation(network))["status"]
+    assert [node["machine"]["zone"] for node in status["nodes"]] == ["a", "a", "b"]
+    assert (status["placement"]["survivesHostLoss"], status["placement"]["survivesZoneLoss"]) == (True, False)
+
+
+def test_each_rebalance_command_is_a_new_request_and_changes_nothing_else():
+    first, second = (Rollout.model_validate(rebalance_patch(at(time))["spec"]["rollout"]) for time in (0, 1))
+    assert first.model_fields_set == {"rebalance_requested_at"}
+    assert first.rebalance_requested_at != second.rebalance_requested_at
+
+
+def test_abort_stops_a_rebalance():
+    move = NodeMove(node="q", domain="Zone", started_at=at(1))
+    draft = placed("a1 a2 b1", "c1", status={"placement": PlacementStatus(rebalances_by_default=True, move=move)})
+    scale_and_replace_nodes(draft, view(draft))
+    patch = abort_patch(network_of(draft))
+    assert patch == {"spec": {"rollout": {"rebalance": "Manual", "rebalanceRequestedAt": None}}}

@@ -1,0 +1,36 @@
+"""The scheduling terms of a node's pod count only the nodes that stay."""
+
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.api.node_status import Command, Placement
+from ccf_operator.model import labels
+from ccf_operator.render.scheduling import scheduling_terms
+from unit.render.orders import NETWORK, spec, status
+
+
+def terms(placement, attempt=None):
+    record = status(Command.JOIN).nodes[0].model_copy(update={"placement": placement, "attempt": attempt})
+    return scheduling_terms(NETWORK, spec(pods={"zoneSpread": "Required"}).pods, record)
+
+
+def test_the_zone_constraint_counts_neither_helper_pods_nor_the_node_that_leaves():
+    [constraint] = terms(Placement(uncounted=["old"]))["topologySpreadConstraints"]
+    assert constraint["labelSelector"]["matchExpressions"] == [
+        {"key": labels.ROLE, "operator": "In", "values": ["node", "winner"]},
+        {"key": labels.NODE, "operator": "NotIn", "values": ["old"]},
+    ]
+
+
+def test_a_required_host_spread_also_avoids_the_host_of_the_node_that_leaves():
+    assert terms(Placement(uncounted=["old"]))["affinity"] == terms(None)["affinity"]
+
+
+@pytest.mark.parametrize(
+    ("placement", "attempt", "expected"),
+    [(Placement(), None, "DoNotSchedule"), (Placement(), 1, "ScheduleAnyway"), (None, 1, "DoNotSchedule")],
+)
+def test_only_a_joiner_that_was_placed_for_a_recovery_may_ignore_the_constraint(placement, attempt, expected):
+    [constraint] = terms(placement, attempt)["topologySpreadConstraints"]
+    assert constraint["whenUnsatisfiable"] == expected

@@ -22,6 +22,15 @@ imagePullSecrets: []
 # a new replica 10 seconds later.
 replicas: 1
 
+leaderElection:
+  # Seconds without a renewal after which a standby replica takes the Lease. It must be at least three times each
+  # interval. The operator adds up to 30 seconds while the API server is slow. With one replica, there is no Lease.
+  leaseDurationSeconds: 7
+  # Seconds between two renewals of the Lease by the leader.
+  renewIntervalSeconds: 1
+  # Seconds between two reads of the Lease by a standby replica.
+  pollIntervalSeconds: 0.5
+
 # Number of operator shards. Increase it if one operator cannot handle all your networks. Each shard has `replicas`
 # replicas. A network's namespace and name determine its shard.
 shards: 1
@@ -60,6 +69,13 @@ networkPolicies:
   # set spec.networkPolicy in the network. The policies have no effect unless your network plugin enforces them. If you
   # disable this value, the operator deletes the policies that it created.
   enabled: true
+  operator:
+    # Create a NetworkPolicy for the operator's pods and the uninstall guard. Enable it if the release namespace denies
+    # traffic by default. It allows egress to DNS, to the API server on ports 443 and 6443, and to the networks' pods.
+    # It allows ingress to the metrics port.
+    enabled: false
+    # Additional egress rules of that policy, for example for tracesEndpoint or an API server on another port.
+    extraEgress: []
 
 metrics:
   # Additional labels for the PodMonitor, the ServiceMonitor and the PrometheusRule, so that Prometheus selects them.
@@ -99,6 +115,9 @@ uninstallGuard:
   # leave RoleBindings in the watched namespaces. To remove one, run: `kubectl patch rolebinding NAME --type merge -p
   # '{"metadata":{"finalizers":null}}'`
   enabled: true
+  # Resource requests and limits of the hook's pod. If empty, it uses the operator's `resources`. It also uses the
+  # operator's pull secrets, PriorityClass, node selector, node affinity, tolerations, pod labels and pod annotations.
+  resources: {}
 
 serviceAccount:
   # Name of the operator's ServiceAccount. Defaults to the release's full name.
@@ -113,6 +132,10 @@ resources:
     memory: 128Mi
   limits:
     memory: 512Mi
+
+# Source of the user ID of the operator's pods and the uninstall guard. With `Fixed`, they run as user 65532. With
+# `Platform`, they set no user or group, so that the cluster can assign them, as OpenShift requires.
+userAssignment: Fixed
 
 # Node selector of the operator's pods.
 nodeSelector: {}

@@ -79,6 +79,7 @@ rules:
   - list
   - watch
   - create
+  - patch
   - delete
 - apiGroups:
   - ccf.dev
@@ -178,6 +179,12 @@ rules:
   - create
   - patch
 - apiGroups:
+  - ''
+  resources:
+  - limitranges
+  verbs:
+  - list
+- apiGroups:
   - events.k8s.io
   resources:
   - events
@@ -241,6 +248,8 @@ spec:
       labels:
         app.kubernetes.io/instance: ccf-operator
         app.kubernetes.io/name: ccf-operator
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       serviceAccountName: ccf-operator
       securityContext:
@@ -263,6 +272,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
         - name: NODE_NAME
           valueFrom:
             fieldRef:

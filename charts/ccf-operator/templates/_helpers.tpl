@@ -60,8 +60,10 @@ imagePullSecrets:
 
 {{- define "ccf-operator.podSecurityContext" -}}
 runAsNonRoot: true
+{{- if ne (default "Fixed" .Values.userAssignment) "Platform" }}
 runAsUser: 65532
 runAsGroup: 65532
+{{- end }}
 seccompProfile:
   type: RuntimeDefault
 {{- end }}
@@ -75,7 +77,7 @@ capabilities:
 
 {{- /* `helm upgrade --reuse-values` omits values that the previous chart lacks, so this needs a default. */ -}}
 {{- define "ccf-operator.makesNetworkPolicies" -}}
-{{- if (default (dict "enabled" true) .Values.networkPolicies).enabled }}yes{{ end }}
+{{- if dig "enabled" true (default dict .Values.networkPolicies) }}yes{{ end }}
 {{- end }}
 
 {{- /* The RBAC rules that the operator needs in every watched namespace. */ -}}
@@ -93,9 +95,10 @@ capabilities:
 - apiGroups: [ccf.dev]
   resources: [ccfrecoverydecisions/status]
   verbs: [patch]
+# The operator annotates each backup that it starts, so that it recognizes the object after a cluster restore.
 - apiGroups: [ccf.dev]
   resources: [ccfbackups]
-  verbs: [get, list, watch, create, delete]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [ccf.dev]
   resources: [ccfbackupschedules]
   verbs: [get, list, watch]
@@ -137,6 +140,10 @@ capabilities:
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: {{ if include "ccf-operator.makesNetworkPolicies" . }}[get, list, watch, create, patch]{{ else }}[get, list, watch, delete]{{ end }}
+# The operator chooses resources for its helper pods that the namespace's LimitRanges allow.
+- apiGroups: [""]
+  resources: [limitranges]
+  verbs: [list]
 # The operator lists events to find out why a pod or a PVC is stuck. It also reads the events in which members' plugins
 # report recovery shares, because CCF reports the count only to the submitter.
 - apiGroups: [events.k8s.io]

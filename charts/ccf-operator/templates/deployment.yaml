@@ -26,9 +26,9 @@ spec:
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- /* Without this annotation, the emptyDir keeps the Cluster Autoscaler from removing the Kubernetes node. */}}
+      {{- $movable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp" }}
+      annotations: {{- toYaml (merge (dict) (.Values.podAnnotations | default dict) $movable) | nindent 8 }}
     spec:
       serviceAccountName: {{ include "ccf-operator.serviceAccountName" . }}
       {{- include "ccf-operator.imagePullSecrets" . | nindent 6 }}
@@ -50,6 +50,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
             - name: NODE_NAME
               valueFrom:
                 fieldRef:
@@ -65,6 +69,20 @@ spec:
             {{- if gt (int .Values.replicas) 1 }}
             - name: CCF_OPERATOR_LEASE
               value: {{ $name }}-leader
+            {{- /* `helm upgrade --reuse-values` omits values that the previous chart lacks, so these need defaults. */}}
+            {{- $defaults := dict "leaseDurationSeconds" 7 "renewIntervalSeconds" 1 "pollIntervalSeconds" 0.5 }}
+            {{- $times := mergeOverwrite $defaults (default dict .Values.leaderElection) }}
+            {{- range $interval := list "renewIntervalSeconds" "pollIntervalSeconds" }}
+            {{- if lt (float64 $times.leaseDurationSeconds) (mulf 3 (get $times $interval)) }}
+            {{- fail (printf "leaderElection.leaseDurationSeconds (%v) must be at least three times leaderElection.%s (%v)." $times.leaseDurationSeconds $interval (get $times $interval)) }}
+            {{- end }}
+            {{- end }}
+            - name: CCF_OPERATOR_LEASE_DURATION_SECONDS
+              value: {{ $times.leaseDurationSeconds | quote }}
+            - name: CCF_OPERATOR_LEASE_RENEW_INTERVAL_SECONDS
+              value: {{ $times.renewIntervalSeconds | quote }}
+            - name: CCF_OPERATOR_LEASE_POLL_INTERVAL_SECONDS
+              value: {{ $times.pollIntervalSeconds | quote }}
             {{- end }}
             {{- if $shardLabels }}
             - name: CCF_OPERATOR_SHARD

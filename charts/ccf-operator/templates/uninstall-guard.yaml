@@ -17,13 +17,20 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: {{ include "ccf-operator.name" . }}-uninstall-guard
-        app.kubernetes.io/instance: {{ .Release.Name }}
+        {{- $name := printf "%s-uninstall-guard" (include "ccf-operator.name" .) }}
+        {{- $own := dict "app.kubernetes.io/name" $name "app.kubernetes.io/instance" .Release.Name }}
+        {{- merge $own (default dict .Values.podLabels) | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ include "ccf-operator.serviceAccountName" . }}
       {{- include "ccf-operator.imagePullSecrets" . | nindent 6 }}
       securityContext: {{- include "ccf-operator.podSecurityContext" . | nindent 8 }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
       containers:
         - name: guard
           image: {{ include "ccf-operator.image" . }}
@@ -38,13 +45,21 @@ spec:
             {{- end }}
             - name: CCF_OPERATOR_KEEP
               value: helm rollback {{ .Release.Name }} {{ .Release.Revision }} --namespace {{ .Release.Namespace }}
-          resources:
-            requests: {cpu: 20m, memory: 64Mi}
-            limits: {memory: 256Mi}
+            {{- /* The hook needs the operator's proxy. A resourceFieldRef can name a container that this pod lacks. */}}
+            {{- range .Values.extraEnv }}
+            {{- if not (hasKey (default dict .valueFrom) "resourceFieldRef") }}
+            {{- list . | toYaml | nindent 12 }}
+            {{- end }}
+            {{- end }}
+          resources: {{- toYaml (default .Values.resources .Values.uninstallGuard.resources) | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{- include "ccf-operator.securityContext" . | nindent 12 }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with (default dict .Values.affinity).nodeAffinity }}
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}

@@ -11,19 +11,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.helper_resources import LimitRanges, helper_resources
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.pod import TERMINATION_LOG, confined, pod_security
 
-RESOURCES = {"requests": {"cpu": "10m", "memory": "64Mi"}, "limits": {"cpu": "2", "memory": "256Mi"}}
-"""The default CPU and memory of a helper pod.
-
-The requests are small because the pod may have to run on a Kubernetes node that is nearly full. Both requests and
-limits are set, because a ResourceQuota can require them.
-"""
+_SIZED_LIKE_NODES = frozenset({labels.Role.SCANNER, labels.Role.RESTORER})
+"""The helper pods that get the nodes' resources by default. They process a whole ledger in the place of a node."""
 
 CORDONED = {"operator": "Exists", "effect": "NoSchedule"}
 """The toleration that lets a helper pod run on a cordoned Kubernetes node.
@@ -57,10 +55,12 @@ def helper_pod(
     """Return a pod with one container. It has no finalizer, because no decision needs proof that it terminated.
 
     The pod runs on the Kubernetes node of the CCF node `alongside`, where that node's volume is attached. Without
-    `alongside`, it runs wherever a CCF node could.
+    `alongside`, it runs wherever a CCF node could. `service_account` replaces the ServiceAccount of the nodes.
+
+    The helper pods of a confidential network are not attested, and run on any ordinary Kubernetes node. Its volumes are
+    file shares, which several Kubernetes nodes can mount at once.
     """
     main = {
-        "resources": RESOURCES,
         "securityContext": confined(),
         "terminationMessagePolicy": "FallbackToLogsOnError",
         **container,
@@ -71,22 +71,51 @@ def helper_pod(
         "enableServiceLinks": False,
         "securityContext": pod_security(spec),
         "containers": [main],
-        **(_placement_of_nodes(spec) if alongside is None else _placement_alongside(spec, alongside)),
+        **_placement(spec, alongside),
     }
     if volumes:
         body["volumes"] = [{"name": volume.name, **volume.source} for volume in volumes]
         main["volumeMounts"] = [{"name": volume.name, **mount} for volume in volumes for mount in volume.mounts]
     if spec.image_pull_secrets:
         body["imagePullSecrets"] = [{"name": secret.name} for secret in spec.image_pull_secrets]
-    if service_account is not None:
-        body["serviceAccountName"] = service_account
+    if (account := service_account or spec.pods.service_account_name) is not None:
+        body["serviceAccountName"] = account
+    if spec.pods.priority_class_name is not None:
+        body["priorityClassName"] = spec.pods.priority_class_name
     metadata = owned_metadata(
         network,
         name,
         {**spec.pods.labels, labels.ROLE: role.value, **(extra_labels or {})},
-        {**spec.pods.annotations, **(extra_annotations or {})},
+        {**_for_autoscaler(role, alongside), **spec.pods.annotations, **(extra_annotations or {})},
     )
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": body}
+    return fitted({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": body}, spec.pods, ())
+
+
+def fitted(
+    manifest: Mapping[str, Any], pods: Pods | None, limit_ranges: LimitRanges, *, like_nodes: bool = False
+) -> dict[str, Any]:
+    """Return a copy of a helper pod with resources that fit the LimitRanges of its namespace.
+
+    `pods` is None if the pod has no network. With `like_nodes`, any kind of pod gets the resources of the nodes.
+    """
+    resources = helper_resources(
+        pods.resources if pods is not None else {},
+        pods.helper_resources if pods is not None else None,
+        limit_ranges,
+        like_nodes=like_nodes or manifest["metadata"]["labels"][labels.ROLE] in _SIZED_LIKE_NODES,
+    )
+    [container] = manifest["spec"]["containers"]
+    return {**manifest, "spec": {**manifest["spec"], "containers": [{**container, "resources": resources}]}}
+
+
+def _for_autoscaler(role: labels.Role, alongside: NodeRecord | None) -> dict[str, str]:
+    """Return the annotation that lets the Cluster Autoscaler move a pod whose work can simply be repeated elsewhere.
+
+    Other helper pods keep their Kubernetes node until they finish. A recovery or a backup waits for them, or they can
+    run nowhere else.
+    """
+    is_movable = alongside is None and role in (labels.Role.PROBE, labels.Role.SCRUBBER)
+    return {labels.SAFE_TO_EVICT: "true"} if is_movable else {}
 
 
 def operator_container(
@@ -122,6 +151,12 @@ def read_only_ledger_volume(claim: str) -> Volume:
 def read_only(path: str) -> dict[str, Any]:
     """Return a read-only mount at this path."""
     return {"mountPath": path, "readOnly": True}
+
+
+def _placement(spec: CCFNetworkSpec, alongside: NodeRecord | None) -> dict[str, Any]:
+    if spec.is_confidential:
+        return {"tolerations": list(spec.pods.tolerations)}
+    return _placement_of_nodes(spec) if alongside is None else _placement_alongside(spec, alongside)
 
 
 def _placement_of_nodes(spec: CCFNetworkSpec) -> dict[str, Any]:

@@ -51,7 +51,6 @@ def image_probe_pod(spec: CCFNetworkSpec, network: NetworkRef, probe: ProbeImage
         name=probe.pod,
         role=labels.Role.PROBE,
         container=container,
-        service_account=spec.pods.service_account_name,  # It may provide image pull secrets.
         extra_annotations={labels.SPEC_DIGEST: probe_digest(spec)},
     )
     manifest["spec"]["terminationGracePeriodSeconds"] = 0
@@ -69,7 +68,6 @@ def scanner_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: s
             image,
             ["scan", *_VOLUME, *_PROGRESS],
             ports=[{"name": "progress", "containerPort": names.STAGE_PORT}],
-            resources=dict(spec.pods.resources),
         ),
         volumes=[ledger_volume(volume)],
         extra_annotations={labels.SPEC_DIGEST: scanner_digest(spec, image)},
@@ -172,6 +170,25 @@ def scrubber_pod(
         role=labels.Role.SCRUBBER,
         container=operator_container(image, arguments),
         volumes=[ledger_volume(record.volume, [layout.VERIFIED, *snapshots, *map(layout.generation, remove)])],
+        alongside=record,
+    )
+
+
+def write_checker_pod(
+    spec: CCFNetworkSpec, network: NetworkRef, image: str, record: NodeRecord, tx_id: TxID
+) -> dict[str, Any]:
+    """Return the scrubber that only looks for one transaction on the volume of a running node.
+
+    Like every pod alongside a node, it has no RuntimeClass. It therefore sees the volume itself, and not a copy.
+    """
+    arguments = ["find", *_VOLUME, "--generation", str(record.generation), "--tx-id", str(tx_id)]
+    return helper_pod(
+        spec,
+        network,
+        name=names.write_checker(record.name),
+        role=labels.Role.SCRUBBER,
+        container=operator_container(image, arguments),
+        volumes=[read_only_ledger_volume(record.volume)],
         alongside=record,
     )
 

@@ -9,7 +9,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
-from ccf_operator.contract.layout import LEDGER
+from ccf_operator.contract.layout import HISTORY, LEDGER
 from ccf_operator.stage.generations import MANIFEST
 
 
@@ -31,7 +31,7 @@ def require_readable_files(volume: Path) -> None:
         if owner != me:
             raise OwnedByAnotherUser(
                 f"{path.relative_to(volume)} belongs to user {owner}, but this pod runs as user {me}. Set "
-                f"spec.pods.runAsUser to {owner}."
+                f"spec.pods.runAsUser to {owner} with userAssignment Fixed, or change the owner of the files to {me}."
             )
 
 
@@ -41,6 +41,7 @@ def _needed(volume: Path) -> Iterator[Path]:
         yield generation
         if (generation / MANIFEST).is_file():
             yield generation / MANIFEST
-        if (ledger := generation / LEDGER).is_dir():
-            yield ledger
-            yield from (path for path in ledger.iterdir() if not path.is_symlink())
+        for directory in (generation / HISTORY, generation / LEDGER):
+            if directory.is_dir():
+                yield directory
+                yield from (path for path in directory.iterdir() if not path.is_symlink())

@@ -26,6 +26,7 @@ ROLES = {
     Kind.COMPARER: Role.COMPARER,
     Kind.SCRUBBER: Role.SCRUBBER,
     Kind.SPARE_SCRUBBER: Role.SCRUBBER,
+    Kind.WRITE_CHECKER: Role.SCRUBBER,
     Kind.COPIER: Role.COPIER,
     Kind.VERIFIER: Role.VERIFIER,
 }
@@ -38,6 +39,7 @@ def exited(code, finished=100):
 
 def helper(kind, container=WAITING, **fields):
     name = names.spare_scrubber("v", 2) if kind is Kind.SPARE_SCRUBBER else names.scrubber("bank-gen-1-0a1b2-3")
+    name = names.write_checker("a") if kind is Kind.WRITE_CHECKER else name
     containers = {"stage": WAITING, "ccf": WAITING, "ccf" if kind is Kind.IMAGE_PROBE else "scanner": container}
     return pod(name, **{"labels": {ROLE: ROLES[kind].value}, "phase": "Pending", **containers, **fields})
 
@@ -120,9 +122,9 @@ def test_deadlines(kind, to_start, to_schedule, to_run):
         assert limit is None or judged(of, limit + 1, 2 * MIN_BYTES_PER_HOUR) is cause
 
 
-def test_only_a_comparer_and_a_verifier_fail_when_they_are_deleted():
+def test_only_pods_that_check_a_ledger_fail_when_they_are_deleted():
     failing = {kind for kind in Kind if judged(helper(kind, RUNNING, deleting=True)) is Cause.DELETED}
-    assert failing == {Kind.COMPARER, Kind.VERIFIER}
+    assert failing == {Kind.COMPARER, Kind.WRITE_CHECKER, Kind.VERIFIER}
     assert judged(helper(Kind.COMPARER, exited(0), deleting=True)) is State.SUCCEEDED
 
 

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.domain.presentation.obstacle_advice import ADVICE
 from ccf_operator.kube.errors import Unavailable, from_answer
-from ccf_operator.kube.refusal_reasons import reason_of
+from ccf_operator.kube.refusal_reasons import reason_in, reason_of
 
 KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER}
 
@@ -64,6 +64,12 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
         (500, "", "etcdserver: request is too large", "TooLarge"),
         (500, "", "etcdserver: mvcc: database space exceeded", "DatabaseFull"),
         (422, "Invalid", 'Pod "a" is invalid: spec.containers[0].resources: must be less', "Invalid"),
+        (
+            422,
+            "Invalid",
+            'spec.ipFamilies[0]: Invalid value: "IPv4": not configured on this cluster',
+            "IPv4Unavailable",
+        ),
         (429, "TooManyRequests", "too many requests, please try again later", "Throttled"),
         (503, "ServiceUnavailable", "apiserver not ready", "Unavailable"),
     ],
@@ -73,6 +79,32 @@ def test_what_the_api_server_says_is_one_of_the_known_reasons(
 ) -> None:
     error = from_answer(status, json.dumps({"reason": reason, "message": message}).encode())
     assert reason_of(error) == expected
+    assert expected in KNOWN
+
+
+@pytest.mark.parametrize(
+    ("message", "expected"),
+    [
+        ("maximum cpu usage per Container is 1, but limit is 2", "LimitRangeViolated"),
+        ("minimum storage usage per PersistentVolumeClaim is 1Gi, but request is 1Mi", "LimitRangeViolated"),
+        ("failed quota: team: must specify limits.cpu for: ccf", "QuotaExceeded"),
+        ("status unknown for quota: team, resources: pods", "QuotaExceeded"),
+        (
+            'unable to validate against any security context constraint: [provider "anyuid"]',
+            "SecurityContextConstraints",
+        ),
+        ('error looking up service account bank/ccf: serviceaccount "ccf" not found', "ServiceAccountMissing"),
+        ("pod node label selector conflicts with its namespace node label selector", "AdmissionPluginDenied"),
+        ('User "operator" cannot patch resource "pods" in API group "" in the namespace "bank"', "Forbidden"),
+        (
+            "cannot set blockOwnerDeletion if an ownerReference refers to a resource you can't set finalizers on",
+            "Forbidden",
+        ),
+    ],
+)
+def test_the_message_alone_identifies_the_check_that_failed(message: str, expected: str) -> None:
+    assert reason_in(f'Error from server (Forbidden): pods "a" is forbidden: {message}') == expected
+    assert reason_in(f'admission webhook "check.example" denied the request: {message}') == "AdmissionDenied"
     assert expected in KNOWN
 
 

@@ -88,3 +88,18 @@ def test_what_everybody_may_read_is_refused_to_nobody(volume: Path) -> None:
         require_readable_files(volume)
     finally:
         os.seteuid(0)
+
+
+@pytest.mark.parametrize(("private", "mode"), [("history", 0o700), ("history/ledger_116-167.committed", 0o600)])
+def test_unreadable_history_is_reported(volume: Path, private: str, mode: int) -> None:
+    history = volume / "gen-0/history"
+    history.mkdir(mode=0o755)
+    (volume / LAST).rename(history / Path(LAST).name).chmod(0o644)
+    os.chown(history, NODE, NODE)
+    (volume / "gen-0" / private).chmod(mode)
+    os.seteuid(ANOTHER)
+    try:
+        with pytest.raises(OwnedByAnotherUser, match=f"gen-0/{private} "):
+            require_readable_files(volume)
+    finally:
+        os.seteuid(0)

@@ -26,6 +26,7 @@ class Kind(Enum):
     COMPARER = auto()
     SCRUBBER = auto()
     SPARE_SCRUBBER = auto()
+    WRITE_CHECKER = auto()
     COPIER = auto()
     VERIFIER = auto()
 
@@ -87,6 +88,10 @@ POLICIES: Mapping[Kind, Policy] = {
     Kind.SPARE_SCRUBBER: Policy(
         unschedulable_deadline=timedelta(minutes=1), run_deadline=timedelta(hours=1), grace_seconds=0
     ),
+    # The opening of a service and a rollout wait for this pod.
+    Kind.WRITE_CHECKER: Policy(
+        unschedulable_deadline=timedelta(minutes=1), run_deadline=timedelta(minutes=5), fails_when_deleted=True
+    ),
     Kind.COPIER: Policy(start_deadline=timedelta(minutes=10)),
     Kind.VERIFIER: Policy(start_deadline=timedelta(minutes=10), fails_when_deleted=True),
 }
@@ -96,6 +101,9 @@ BACKFILL_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
 
 BACKUP_BACKOFF = Backoff(timedelta(seconds=30), timedelta(hours=6))
 """The delay before the next attempt to copy or verify a backup, by the number of failures in the status."""
+
+SEARCH_BACKOFF = Backoff(timedelta(seconds=30), timedelta(minutes=10))
+"""The delay before the next search for the stored copy of a recreated CCFBackup."""
 
 MIN_BYTES_PER_HOUR = 10 << 30
 """The slowest read rate that a run deadline allows for, which is about 3 MB/s."""
@@ -116,6 +124,8 @@ _KIND_BY_ROLE: Mapping[str, Kind] = {
 def kind_of(pod: PodView) -> Kind | None:
     """Return the kind of a helper pod, or None for any other pod."""
     kind = _KIND_BY_ROLE.get(pod.labels.get(ROLE, ""))
+    if kind is Kind.SCRUBBER and names.is_write_checker(pod.name):
+        return Kind.WRITE_CHECKER
     return Kind.SPARE_SCRUBBER if kind is Kind.SCRUBBER and names.is_spare_scrubber(pod.name) else kind
 
 

@@ -1,0 +1,90 @@
+"""Creates a helper pod so that the namespace admits it wherever it admits the network's nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+
+from ccf_operator.api.obstacle_status import ObstacleReason
+from ccf_operator.api.pod_settings import Pods
+from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES
+from ccf_operator.kube.errors import KubeError
+from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.refusal_reasons import reason_of
+from ccf_operator.model import labels, logs
+from ccf_operator.render.helper_pod_builder import fitted
+
+_CCF_ROLES = frozenset({labels.Role.NODE, labels.Role.CANDIDATE, labels.Role.WINNER})
+
+_log = logs.get(__name__)
+
+Create = Callable[[Raw], Awaitable[str]]
+
+
+async def create_helper_pod(gateway: Gateway, create: Create, manifest: Raw, pods: Pods | None) -> str:
+    """Create a helper pod with `create`, and return its result. Raises KubeError.
+
+    `pods` is the network's `spec.pods`, or None if the pod has no network.
+    """
+    namespace, wanted = manifest["metadata"]["namespace"], manifest["spec"].get("priorityClassName")
+    limit_ranges = await _limit_ranges(gateway, namespace)
+    chosen = wanted
+    if wanted is not None:
+        chosen = _class_of_lowest_node(
+            await gateway.list_pods(namespace, manifest["metadata"]["labels"][labels.NETWORK]), wanted
+        )
+    try:
+        return await _create_fitted(create, _with_class(manifest, chosen), pods, limit_ranges)
+    except KubeError as error:
+        if chosen == wanted or reason_of(error) is not ObstacleReason.PRIORITY_CLASS_MISSING:
+            raise
+    # The earlier class of the running nodes was deleted.
+    return await _create_fitted(create, _with_class(manifest, None), pods, limit_ranges)
+
+
+async def _create_fitted(create: Create, manifest: Raw, pods: Pods | None, limit_ranges: list[Raw]) -> str:
+    """Try the default resources, and then those of the nodes, because the operator cannot read a policy's rules."""
+    first = fitted(manifest, pods, limit_ranges)
+    try:
+        return await create(first)
+    except KubeError as error:
+        if pods is None or pods.helper_resources is not None or reason_of(error) not in MAY_CONCERN_RESOURCES:
+            raise
+        if (second := fitted(manifest, pods, limit_ranges, like_nodes=True)) == first:
+            raise
+        refusal = error
+    try:
+        return await create(second)
+    except KubeError as error:
+        # For a quota, the first message shows how little the pod needs. Otherwise, the second shows what remains wrong.
+        raise (refusal if reason_of(refusal) is ObstacleReason.QUOTA_EXCEEDED else error) from None
+
+
+async def _limit_ranges(gateway: Gateway, namespace: str) -> list[Raw]:
+    try:
+        return await gateway.list_limit_ranges(namespace)
+    except KubeError as error:  # The pod may fit anyway, and a recovery may be waiting for it.
+        _log.warning("failed to list LimitRanges", namespace=namespace, error=str(error))
+        return []
+
+
+def _class_of_lowest_node(pods: Iterable[Raw], wanted: str) -> str | None:
+    """Return the PriorityClass of the network's CCF node with the lowest priority, or `wanted` if no node runs.
+
+    A change of the class replaces no node. With the new class, a helper pod could preempt a node that has the old one.
+    """
+    nodes = [
+        pod["spec"]
+        for pod in pods
+        if pod["metadata"]["labels"].get(labels.ROLE) in _CCF_ROLES
+        and (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")
+    ]
+    if not nodes:
+        return wanted
+    lowest = min(nodes, key=lambda one: (one.get("priority", 0), one.get("priorityClassName") != wanted))
+    name: str | None = lowest.get("priorityClassName")
+    return name
+
+
+def _with_class(manifest: Raw, name: str | None) -> Raw:
+    spec = {key: value for key, value in manifest["spec"].items() if key != "priorityClassName"}
+    return {**manifest, "spec": spec if name is None else {**spec, "priorityClassName": name}}

@@ -1,0 +1,161 @@
+"""Chooses the CPU, memory and ephemeral storage of a helper pod.
+
+No fixed values suit every namespace. The nodes' own values always pass a LimitRange, but a helper pod often runs on a
+Kubernetes node that a CCF node has nearly filled. Small values can be scheduled there, but can violate a minimum or a
+ratio. The functions here therefore start with small values, and change them only as far as the LimitRanges require.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from typing import Any
+
+from ccf_operator.api.pod_settings import HelperResources
+from ccf_operator.model.quantities import parse_quantity
+
+Resources = Mapping[str, Mapping[str, int | str]]
+"""The `resources` of a container."""
+
+LimitRanges = Sequence[Mapping[str, Any]]
+"""LimitRange objects, as the API server returns them."""
+
+_CPU, _MEMORY, _STORAGE = "cpu", "memory", "ephemeral-storage"
+_STANDARD = (_CPU, _MEMORY, _STORAGE)
+_MI = 1 << 20
+
+
+@dataclass(frozen=True)
+class _Amounts:
+    """The request and the limit of one resource. CPU is in millicores, and everything else is in whole units."""
+
+    request: int | None = None
+    limit: int | None = None
+
+
+_SMALL = {_CPU: _Amounts(10, 2000), _MEMORY: _Amounts(64 * _MI, 256 * _MI), _STORAGE: _Amounts(64 * _MI)}
+
+_LARGEST_CPU_REQUEST = 100
+"""The millicores up to which a ratio raises the CPU request. Beyond that, the ratio lowers the limit instead."""
+
+
+@dataclass(frozen=True)
+class _Bounds:
+    """What all LimitRanges together require of one resource, in a pod with one container."""
+
+    minimum: int
+    maximum: int | None
+    ratio: Fraction | None
+    default: _Amounts
+
+
+def helper_resources(
+    nodes: Resources,
+    configured: HelperResources | None = None,
+    limit_ranges: LimitRanges = (),
+    *,
+    like_nodes: bool = False,
+) -> dict[str, dict[str, str]]:
+    """Return the resources of a helper pod's container.
+
+    `nodes` are the resources of the CCF nodes, and are empty if the pod has no network. The values in `configured` are
+    never changed. With `like_nodes`, the other values start from those of the nodes instead of from small ones.
+    """
+    items = [
+        item
+        for one in limit_ranges
+        for item in one["spec"].get("limits") or ()
+        if item.get("type") in ("Container", "Pod")
+    ]
+    kinds = ("min", "max", "maxLimitRequestRatio", "default", "defaultRequest")
+    constrained = {name for item in items for kind in kinds for name in item.get(kind) or ()}
+    given = configured.model_dump(by_alias=True, exclude_none=True) if configured is not None else {}
+    chosen: dict[str, _Amounts] = {}
+    for name in (*_STANDARD, *sorted(constrained.difference(_STANDARD))):
+        bounds = _bounds(items, name)
+        node = _with_defaults(_amounts(nodes, name), bounds.default)
+        if name not in _STANDARD:
+            # A LimitRange would otherwise give the pod its default number of devices, or reject the missing limit.
+            amount = max(bounds.minimum, (node.limit or 1) if bounds.ratio is not None else 0)
+            chosen[name] = _Amounts(amount, amount)
+        else:
+            wanted = node if like_nodes else _small(name, node, constrained=name in constrained)
+            ceiling = _least(_LARGEST_CPU_REQUEST, node.request or None) if name == _CPU and not like_nodes else None
+            chosen[name] = _fit(wanted, _amounts(given, name), bounds, ceiling)
+    requests = {name: _format(name, one.request) for name, one in chosen.items() if one.request is not None}
+    limits = {name: _format(name, one.limit) for name, one in chosen.items() if one.limit is not None}
+    return {kind: values for kind, values in (("requests", requests), ("limits", limits)) if values}
+
+
+def _small(name: str, node: _Amounts, *, constrained: bool) -> _Amounts:
+    """Return the small default, reduced so that it needs no more quota than a node.
+
+    The memory limit is not reduced, because the pod would be killed and not just be slower.
+    """
+    if name == _STORAGE and not constrained:  # A limit would also apply to the files that a backup downloads.
+        return _Amounts()
+    small = _SMALL[name]
+    limit = small.limit if name == _MEMORY else _least(small.limit, node.limit or None)
+    return _Amounts(_least(small.request, node.request), limit)
+
+
+def _fit(wanted: _Amounts, fixed: _Amounts, bounds: _Bounds, request_ceiling: int | None) -> _Amounts:
+    """Return the amounts nearest to `wanted` that satisfy the bounds and keep the `fixed` values."""
+    request, limit = fixed.request, fixed.limit
+    if limit is None and (limit := _least(wanted.limit, bounds.maximum)) is not None:
+        limit = max(limit, bounds.minimum, request or 0)
+    if request is None and (wanted.request is not None or bounds.minimum or bounds.ratio is not None):
+        request = max(_least(wanted.request or 0, limit) or 0, bounds.minimum)
+    if bounds.ratio is None or request is None:
+        return _Amounts(request, limit)
+    if fixed.request is None and limit is not None:
+        needed = math.ceil(limit / bounds.ratio)
+        request = max(request, _least(needed, request_ceiling if fixed.limit is None else None) or 0)
+    if fixed.limit is None:
+        limit = _least(limit, math.floor(request * bounds.ratio))
+    return _Amounts(request, limit)
+
+
+def _bounds(items: Sequence[Mapping[str, Any]], name: str) -> _Bounds:
+    def values(kind: str) -> Iterable[int | None]:
+        return (_amount(item.get(kind), name) for item in items)
+
+    ratios = (parse_quantity((item.get("maxLimitRequestRatio") or {}).get(name, "")) for item in items)
+    ratio = min(filter(None, ratios), default=None)
+    if ratio is not None and ratio.denominator != 1:
+        # The API server compares floating-point numbers, so it can reject a ratio that is exactly at the maximum.
+        ratio -= Fraction(1, 1_000_000)
+    return _Bounds(
+        minimum=max(filter(None, values("min")), default=0),
+        maximum=_least(*values("max")),
+        ratio=ratio,
+        default=_Amounts(_least(*values("defaultRequest")), _least(*values("default"))),
+    )
+
+
+def _with_defaults(own: _Amounts, default: _Amounts) -> _Amounts:
+    """Return the amounts that a container has after the API server has applied its defaults."""
+    request = next((one for one in (own.request, own.limit, default.request) if one is not None), None)
+    return _Amounts(request, own.limit if own.limit is not None else default.limit)
+
+
+def _amounts(resources: Resources, name: str) -> _Amounts:
+    return _Amounts(_amount(resources.get("requests"), name), _amount(resources.get("limits"), name))
+
+
+def _amount(quantities: Mapping[str, int | str] | None, name: str) -> int | None:
+    value = parse_quantity((quantities or {}).get(name, ""))
+    return None if value is None else math.ceil(value * (1000 if name == _CPU else 1))
+
+
+def _least(*values: int | None) -> int | None:
+    return min((one for one in values if one is not None), default=None)
+
+
+def _format(name: str, amount: int) -> str:
+    if name == _CPU:
+        return f"{amount}m" if amount % 1000 else str(amount // 1000)
+    units = (("Gi", 1 << 30), ("Mi", _MI))
+    return next((f"{amount // size}{unit}" for unit, size in units if amount and amount % size == 0), str(amount))

@@ -16,6 +16,7 @@ from ccf_operator.kube.gateway import Gateway
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import OperatorProcess, operator
+from integration.plain_http import plain_client
 from pages import Reading
 from terminal import Terminal
 
@@ -98,7 +99,7 @@ def environment(deployment: dict[str, Any]) -> dict[str, str]:
 
 async def looked_after(one: OperatorProcess) -> set[str]:
     """Names of the networks that an operator shows in its metrics."""
-    async with httpx.AsyncClient() as client:
+    async with plain_client() as client:
         try:
             text = (await client.get(f"http://127.0.0.1:{one.health_port}/metrics")).text
         except httpx.TransportError:

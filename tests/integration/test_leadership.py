@@ -2,37 +2,36 @@
 
 from __future__ import annotations
 
+import os
 import signal
+import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import httpx
 import pytest
+import yaml
 from prometheus_client.parser import text_string_to_metric_families
 
-from ccf_operator.controller.replicas.leadership import DURATION, may_take
+from ccf_operator.controller.replicas.election import LeaseTimes
+from ccf_operator.controller.settings import load
+from ccf_operator.kube.errors import Conflict
 from ccf_operator.kube.gateway import Gateway
+from ccf_operator.model import labels
 from integration.conftest import CHART, OPERATOR_NAMESPACE, Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import first_pod, provide, until
 from integration.operator_process import OperatorProcess, operator
+from integration.plain_http import plain_client
 
 LEASE = "ccf-operator-leader"
 """As the chart names it."""
 
 Start = Callable[[str], OperatorProcess]
-
-
-@pytest.mark.parametrize(
-    ("holder", "unchanged_for", "allowed"),
-    [("", 0, True), ("me", 0, True), ("other", 0, False), ("other", DURATION - 0.1, False), ("other", DURATION, True)],
-)
-@pytest.mark.quick
-def test_who_may_take_the_lease(holder: str, unchanged_for: float, allowed: bool) -> None:
-    assert may_take(holder, "me", unchanged_for) is allowed
 
 
 @pytest.fixture
@@ -57,7 +56,7 @@ def start(
 
 async def leads(one: OperatorProcess) -> bool | None:
     """Whether it says so; None while it does not answer."""
-    async with httpx.AsyncClient() as client:
+    async with plain_client() as client:
         try:
             text = (await client.get(f"http://127.0.0.1:{one.health_port}/metrics")).text
         except httpx.TransportError:
@@ -95,3 +94,44 @@ async def test_another_goes_on_when_the_one_that_leads_has_ended(
     lease = await gateway.get_lease(OPERATOR_NAMESPACE, LEASE)
     assert lease is not None
     assert (lease["spec"]["holderIdentity"], lease["spec"]["leaseTransitions"]) == ("third", 3)
+
+
+async def test_an_outdated_backup_status_is_rejected(gateway: Gateway, namespace: str) -> None:
+    spec = {"network": "bank", "destination": {"persistentVolumeClaim": {"claimName": "kept"}}}
+    metadata = {"name": "first", "namespace": namespace}
+    await gateway.create({"apiVersion": labels.API_VERSION, "kind": "CCFBackup", "metadata": metadata, "spec": spec})
+    read = await gateway.get_backup(namespace, "first")
+    assert read is not None
+    stored = await gateway.write_backup_status(read, {"attempts": 2})
+    with pytest.raises(Conflict):
+        await gateway.write_backup_status(read, {"attempts": 1})
+    assert (await gateway.write_backup_status(stored, {"attempts": 3}))["status"]["attempts"] == 3
+
+
+@pytest.mark.parametrize(
+    ("values", "times"),
+    [
+        ("shards=1", LeaseTimes()),
+        ("leaderElection=null", LeaseTimes()),  # as after `helm upgrade --reuse-values` from an older chart
+        (
+            "leaderElection.leaseDurationSeconds=30,leaderElection.renewIntervalSeconds=10,"
+            "leaderElection.pollIntervalSeconds=1.5",
+            LeaseTimes(30, 10, 1.5),
+        ),
+    ],
+)
+def test_the_chart_sets_the_lease_times(helm: Helm, values: str, times: LeaseTimes) -> None:
+    rendered = helm("template", str(CHART), "--set", f"replicas=2,{values}", "--show-only", "templates/deployment.yaml")
+    [container] = yaml.safe_load(rendered)["spec"]["template"]["spec"]["containers"]
+    with patch.dict(os.environ, {one["name"]: one.get("value", "field") for one in container["env"]}, clear=True):
+        assert load([]).lease_times == times
+
+
+@pytest.mark.parametrize(
+    "value", ["leaseDurationSeconds=2", "leaseDurationSeconds=15s", "renewIntervalSeconds=0", "pollIntervalSeconds=3"]
+)
+def test_the_chart_rejects_invalid_lease_times(binaries: Path, value: str) -> None:
+    command = [str(binaries / "helm"), "template", str(CHART), "--set", f"replicas=2,leaderElection.{value}"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode != 0
+    assert value.partition("=")[0] in done.stderr

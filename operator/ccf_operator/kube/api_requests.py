@@ -34,6 +34,7 @@ _PLURALS = {
     "PodDisruptionBudget": "poddisruptionbudgets",
     "NetworkPolicy": "networkpolicies",
     "Lease": "leases",
+    "LimitRange": "limitranges",
     "Event": "events",
     labels.VOLUME_SNAPSHOT_KIND: "volumesnapshots",
     labels.KIND: labels.PLURAL,

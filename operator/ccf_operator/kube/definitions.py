@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import cache
 from typing import Any
 
 from ccf_operator.api import crd
@@ -127,12 +128,7 @@ class Definitions:
                 served={plural, f"{plural}/status"} <= resources,
                 lacks=_missing_fields(expected, schemas[kind]) if kind in schemas else (),
             )
-            for kind, plural, expected in (
-                (labels.KIND, labels.PLURAL, crd.definition(deprecated_fields=False)),
-                (labels.DECISION_KIND, labels.DECISION_PLURAL, crd.decision_definition()),
-                (labels.BACKUP_KIND, labels.BACKUP_PLURAL, crd.backup_definition()),
-                (labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, crd.schedule_definition()),
-            )
+            for kind, plural, expected in _expected()
         )
 
     async def _schemas(self) -> dict[str, Any]:
@@ -147,6 +143,17 @@ class Definitions:
         except KubeError as error:
             _log.warning("failed to read CRD schemas", error=str(error))
             return {}
+
+
+@cache
+def _expected() -> tuple[tuple[str, str, dict[str, Any]], ...]:
+    """Return each kind with its plural and its CRD. The result is cached, because generating it blocks the loop."""
+    return (
+        (labels.KIND, labels.PLURAL, crd.definition(deprecated_fields=False)),
+        (labels.DECISION_KIND, labels.DECISION_PLURAL, crd.decision_definition()),
+        (labels.BACKUP_KIND, labels.BACKUP_PLURAL, crd.backup_definition()),
+        (labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, crd.schedule_definition()),
+    )
 
 
 def _missing_fields(expected: dict[str, Any], served: dict[str, Any]) -> tuple[str, ...]:

@@ -31,6 +31,7 @@ from ccf_operator.kube.errors import (
     NotServed,
     SpecMismatch,
 )
+from ccf_operator.kube.ip_families import with_possible_families
 from ccf_operator.kube.micro_time import micro_time
 from ccf_operator.kube.ownership import (
     controller_of,
@@ -199,9 +200,14 @@ class Gateway(ApiRequests):
         """Return the CCFBackup, or None if it does not exist."""
         return await self._get(labels.API_VERSION, labels.BACKUP_KIND, namespace, name)
 
-    async def write_backup_status(self, namespace: str, name: str, uid: str, status: Mapping[str, Any]) -> Outcome:
-        """Write the status of the CCFBackup with this UID."""
-        return await self._write_status(labels.BACKUP_KIND, namespace, name, uid, status)
+    async def write_backup_status(self, backup: Raw, status: Mapping[str, Any]) -> Raw:
+        """Write the status of a CCFBackup, and return the stored object. Raises Conflict if `backup` is outdated."""
+        return await self._swap_status(labels.BACKUP_KIND, backup, status)
+
+    async def annotate_backup(self, namespace: str, name: str, uid: str, changes: Mapping[str, str]) -> Raw:
+        """Annotate the CCFBackup with this UID, and return it. Raises KubeError if it was deleted or replaced."""
+        patch = {"metadata": {"uid": uid, "annotations": dict(changes)}}
+        return await self._merge_patch(labels.API_VERSION, labels.BACKUP_KIND, namespace, name, patch)
 
     async def list_backups(self, namespace: str) -> list[Raw]:
         """Return the CCFBackups in a namespace."""
@@ -215,11 +221,20 @@ class Gateway(ApiRequests):
         """Return the CCFBackupSchedule, or None if it does not exist."""
         return await self._get(labels.API_VERSION, labels.SCHEDULE_KIND, namespace, name)
 
-    async def write_backup_schedule_status(
-        self, namespace: str, name: str, uid: str, status: Mapping[str, Any]
-    ) -> Outcome:
-        """Write the status of the CCFBackupSchedule with this UID."""
-        return await self._write_status(labels.SCHEDULE_KIND, namespace, name, uid, status)
+    async def write_backup_schedule_status(self, schedule: Raw, status: Mapping[str, Any]) -> Raw:
+        """Write the status of a CCFBackupSchedule, and return it. Raises Conflict if `schedule` is outdated."""
+        return await self._swap_status(labels.SCHEDULE_KIND, schedule, status)
+
+    async def _swap_status(self, kind: str, read: Raw, status: Mapping[str, Any]) -> Raw:
+        metadata = read["metadata"]
+        patch: list[Raw] = [
+            # The API server treats the resourceVersion of the patched object as a precondition.
+            {"op": "replace", "path": "/metadata/resourceVersion", "value": metadata["resourceVersion"]},
+            {"op": "add", "path": "/status", "value": dict(status)},
+        ]
+        return await self._json_patch(
+            labels.API_VERSION, kind, metadata["namespace"], metadata["name"], patch, "status"
+        )
 
     async def _write_status(self, kind: str, namespace: str, name: str, uid: str, status: Mapping[str, Any]) -> Outcome:
         patch: list[Raw] = [
@@ -243,6 +258,10 @@ class Gateway(ApiRequests):
     async def list_pods(self, namespace: str, network: str) -> list[Raw]:
         """Return all pods that have the network's labels, regardless of their owner."""
         return await self._list("v1", "Pod", namespace, labels.selector_of(network))
+
+    async def list_limit_ranges(self, namespace: str) -> list[Raw]:
+        """Return the LimitRanges of a namespace."""
+        return await self._list("v1", "LimitRange", namespace, "")
 
     async def list_backup_pods(self, namespace: str, backup_uid: str) -> list[Raw]:
         """Return the pods that create or verify the CCFBackup with this UID."""
@@ -421,7 +440,7 @@ class Gateway(ApiRequests):
         if existing is not None and not owned and not may_be_taken_over(existing, owner, known_uids):
             raise NameTaken(kind, name)
         instead_of(existing)
-        body = with_digest(manifest)
+        body = with_digest(with_possible_families(manifest, existing))
         if existing is not None and is_as_applied(existing, body):
             return existing
         if confirm is not None:
@@ -501,13 +520,37 @@ class Gateway(ApiRequests):
         """Remove one finalizer from the pod with this UID, and keep the others."""
         return await self._remove_finalizer("v1", "Pod", namespace, name, uid, finalizer)
 
+    async def remove_scheduling_gate(self, namespace: str, name: str, uid: str) -> Outcome:
+        """Remove the operator's scheduling gate from the pod with this UID, and keep the others."""
+        found = await self.get_pod(namespace, name)
+        gates = (found or {}).get("spec", {}).get("schedulingGates") or ()
+        others = [gate for gate in gates if gate["name"] != labels.SCHEDULING_GATE]
+        patch = {"metadata": {"uid": uid}, "spec": {"schedulingGates": others}}
+        return await self._patch_by_uid("Pod", namespace, name, uid, patch)
+
     async def remove_rights_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
         """Remove the operator's finalizer from the RoleBinding with this UID."""
         return await self._remove_finalizer(_RBAC, "RoleBinding", namespace, name, uid, labels.RIGHTS_FINALIZER)
 
-    async def patch_labels(self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None]) -> Outcome:
-        """Set labels on the pod with this UID. A value of None removes the label."""
-        return await self._patch_metadata("Pod", namespace, name, uid, {"labels": dict(changes)})
+    async def patch_labels(
+        self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None], confirm: Confirm | None = None
+    ) -> Outcome:
+        """Set labels on the pod with this UID. A value of None removes the label.
+
+        `confirm` can prevent the write by raising an exception. As in `apply`, the write then requires the
+        resourceVersion that was read before `confirm` ran, and raises Conflict if the pod has changed.
+        """
+        metadata: Raw = {"labels": dict(changes)}
+        if confirm is not None:
+            if (existing := await self.get_pod(namespace, name)) is None:
+                return Outcome.GONE
+            await confirm()
+            metadata["resourceVersion"] = existing["metadata"]["resourceVersion"]
+        return await self._patch_metadata("Pod", namespace, name, uid, metadata)
+
+    async def annotate_pod(self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None]) -> Outcome:
+        """Set annotations on the pod with this UID. A value of None removes the annotation."""
+        return await self._patch_metadata("Pod", namespace, name, uid, {"annotations": dict(changes)})
 
     async def annotate_claim(
         self, namespace: str, name: str, uid: str, version: str | None, changes: Mapping[str, str | None]
@@ -526,9 +569,9 @@ class Gateway(ApiRequests):
         return await self._patch_metadata("PersistentVolumeClaim", namespace, name, uid, metadata)
 
     async def expand_claim(self, namespace: str, name: str, uid: str, size: str) -> Outcome:
-        """Increase the storage request of the PVC with this UID to `size`, a Kubernetes quantity.
+        """Set the storage request of the PVC with this UID to `size`, a Kubernetes quantity.
 
-        Raises Forbidden if its StorageClass does not allow expansion, and Invalid if the PVC would shrink.
+        Raises Forbidden if its StorageClass does not allow expansion, and Invalid if the request cannot be lowered.
         """
         patch = {"metadata": {"uid": uid}, "spec": {"resources": {"requests": {"storage": size}}}}
         return await self._patch_by_uid("PersistentVolumeClaim", namespace, name, uid, patch)

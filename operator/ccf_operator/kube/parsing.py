@@ -26,10 +26,12 @@ from ccf_operator.domain.observation import (
     PodView,
     Terminated,
     VolumeSnapshotView,
+    staged_with,
 )
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.kube.ownership import controller_of, owner_uid, spec_digest
 from ccf_operator.model import labels
+from ccf_operator.model.pod_address import pod_address
 
 OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
 
@@ -97,13 +99,6 @@ def _condition(status: Mapping[str, Any], kind: str) -> Mapping[str, Any]:
     return next((c for c in status.get("conditions") or [] if c.get("type") == kind), {})
 
 
-def _address(status: Mapping[str, Any]) -> str | None:
-    """Return a pod's IP address. IPv4 is preferred, because CCF listens only on IPv4 (CCF facts §13)."""
-    every = [one.get("ip") for one in status.get("podIPs") or []] or [status.get("podIP")]
-    known = [str(one) for one in every if one]
-    return next((one for one in known if ":" not in one), known[0] if known else None)
-
-
 def pod_view(raw: Mapping[str, Any]) -> PodView:
     """Return the view of a pod.
 
@@ -112,9 +107,14 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
     scheduled = _condition(status, "PodScheduled")
     unschedulable = None
-    if scheduled.get("status") == "False" and not spec.get("nodeName"):
+    is_gated = any(gate.get("name") == labels.SCHEDULING_GATE for gate in spec.get("schedulingGates") or ())
+    if scheduled.get("status") == "False" and not spec.get("nodeName") and not is_gated:
         unschedulable = scheduled.get("message") or scheduled.get("reason") or "Unschedulable"
     target = _condition(status, "DisruptionTarget")
+    is_staging = any(one.get("name") == STAGE for one in spec.get("containers") or ())
+    stage = container_view(status.get("containerStatuses" if is_staging else "initContainerStatuses"), STAGE)
+    has_stage = is_staging or any(one.get("name") == STAGE for one in spec.get("initContainers") or ())
+    report = None if has_stage else (metadata.get("annotations") or {}).get(labels.STAGE_REPORT)
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -124,10 +124,10 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         created_at=moment(metadata.get("creationTimestamp")) or _EPOCH,
         phase=status.get("phase") or "Pending",
         ready=_condition(status, "Ready").get("status") == "True",
-        ip=_address(status),
+        ip=pod_address(status),
         machine=spec.get("nodeName") or None,
         owner_uid=owner_uid(raw),
-        stage=container_view(status.get("initContainerStatuses"), STAGE),
+        stage=stage if report is None else staged_with(report),
         ccf=container_view(status.get("containerStatuses"), CCF),
         unschedulable=unschedulable,
         scanner=_scanner(status),
@@ -139,6 +139,8 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         revision=_revision(metadata),
         join_target=(metadata.get("annotations") or {}).get(labels.JOIN_TARGET),
         join_port=_join_port(spec),
+        dns_suffix=(metadata.get("annotations") or {}).get(labels.DNS_SUFFIX) or None,
+        own_vm=labels.OWN_VM in (metadata.get("annotations") or {}),
         images={
             str(one.get("name")): str(one.get("image") or "")
             for one in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
@@ -148,8 +150,21 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         claim=_claim(spec),
         generation=_generation(spec),
         image_digest=_image_digest(status),
-        run_as_user=(spec.get("securityContext") or {}).get("runAsUser"),
+        runtime_class=spec.get("runtimeClassName") or None,
+        safe_to_evict=(metadata.get("annotations") or {}).get(labels.SAFE_TO_EVICT),
+        manages_safe_to_evict=labels.MANAGES_SAFE_TO_EVICT in (metadata.get("annotations") or {}),
+        run_as_user=_user(spec),
+        is_staging=is_staging,
+        follows_staging_pod=report is not None,
+        is_gated=is_gated,
     )
+
+
+def _user(spec: Mapping[str, Any]) -> int | None:
+    """Return the user ID of the pod, or else of its own container, which is where OpenShift assigns it."""
+    containers = sorted(spec.get("containers") or (), key=lambda one: one.get("name") not in {CCF, STAGE, *SCANNERS})
+    users = ((part.get("securityContext") or {}).get("runAsUser") for part in (spec, *containers[:1]))
+    return next((user for user in users if user is not None), None)
 
 
 def _revision(metadata: Mapping[str, Any]) -> Revision | None:
@@ -255,6 +270,7 @@ def claim_view(raw: Mapping[str, Any], volume: PersistentVolumeView | None = Non
         capacity=_storage(status.get("capacity")),
         expansion_problem=next((str(one.get("message") or one["type"]) for one in problems), None),
         storage_class=(raw.get("spec") or {}).get("storageClassName"),
+        access_modes=tuple((raw.get("spec") or {}).get("accessModes") or ()),
     )
 
 
@@ -317,6 +333,9 @@ def volume_snapshot_view(raw: Mapping[str, Any]) -> VolumeSnapshotView:
         error=(status.get("error") or {}).get("message"),
         restore_size=size if size != "0" else None,
         backup_uid=(metadata.get("labels") or {}).get(labels.BACKUP_UID),
+        network=(metadata.get("labels") or {}).get(labels.NETWORK),
+        volume=((raw.get("spec") or {}).get("source") or {}).get("persistentVolumeClaimName"),
+        taken_at=moment(status.get("creationTime")),
     )
 
 
@@ -331,5 +350,6 @@ def machine_view(raw: Mapping[str, Any]) -> MachineView:
         boot_id=(status.get("nodeInfo") or {}).get("bootID") or None,
         out_of_service=OUT_OF_SERVICE_TAINT in taints,
         cordoned=bool(spec.get("unschedulable")) or not taints.isdisjoint(DRAINING_TAINTS),
+        labels=metadata.get("labels") or {},
         deleting=metadata.get("deletionTimestamp") is not None,
     )

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.host_inventory import HostInventory
 from ccf_operator.model import labels
 
 CACHE_MAX_AGE = 24 * 3600.0
@@ -71,10 +72,13 @@ class WatchCache:
         self._clock = clock
         self._stores: defaultdict[str, _Store] = defaultdict(_Store)
         self._gaps = 0
+        self.hosts = HostInventory(clock)
 
     def show(self, event: Mapping[str, Any]) -> None:
         """Store a watch event. Call this once for each event. The `type` of a listed object is None."""
         raw = event["object"]
+        if raw["kind"] == "Node":
+            self.hosts.show(event)
         store, namespace, name = self._stores[raw["kind"]], raw["metadata"].get("namespace"), raw["metadata"]["name"]
         known = store.entries.get((namespace, name))
         if event["type"] == "DELETED":

@@ -7,16 +7,14 @@ would then release the pods.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Set
-from pathlib import Path
 from typing import Any, Protocol
 
 import kopf
 
 from ccf_operator.controller.replicas.sharding import Shard
 from ccf_operator.controller.replicas.standby import Handler, Standby
-from ccf_operator.kube.connection import in_cluster
+from ccf_operator.kube.connection import WatchLogin
 from ccf_operator.kube.gateway import Raw
 from ccf_operator.kube.ownership import network_name
 from ccf_operator.kube.parsing import machine_view
@@ -24,7 +22,6 @@ from ccf_operator.kube.watch_cache import WatchCache, network_of
 from ccf_operator.model import labels
 from ccf_operator.model.backoff import Backoff
 
-_SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 _MANAGED_SELECTOR = labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER})
 _WAKING = (("", "v1", "pods"), ("", "v1", "persistentvolumeclaims"), ("", "v1", "configmaps"))
 """Resources for which every event wakes the network's loop."""
@@ -73,6 +70,9 @@ class Application(Protocol):
 
     def on_schedule(self, raw: Raw) -> None:
         """Handle a CCFBackupSchedule that was listed, created or changed."""
+
+    def schedule_gone(self, raw: Raw) -> None:
+        """Handle the deletion of a CCFBackupSchedule."""
 
     def on_owned_object(self, raw: Raw, *, deleted: bool) -> None:
         """Handle an event about an object that a network owns."""
@@ -123,7 +123,7 @@ def registry(
         return deliver
 
     kopf.on.startup(registry=handlers, id="start")(_startup_handler(application))
-    kopf.on.login(registry=handlers, id="login")(login)
+    kopf.on.login(registry=handlers, id="login")(login_handler())
 
     @kopf.on.cleanup(registry=handlers, id="close")
     async def close(**_: Any) -> None:
@@ -177,8 +177,10 @@ def registry(
     )
     @once_leading
     def schedule(event: Mapping[str, Any]) -> None:
-        if event["type"] != _DELETED:
-            raw: Any = event["object"]
+        raw: Any = event["object"]
+        if event["type"] == _DELETED:
+            application.schedule_gone(raw)
+        else:
             application.on_schedule(raw)
 
     for group, version, plural in _WAKING:
@@ -232,19 +234,19 @@ def configure(settings: kopf.OperatorSettings) -> None:
         settings.watching.label_selectors[group, version, plural] = _MANAGED_SELECTOR
 
 
-def login(settings: kopf.OperatorSettings, **_: Any) -> kopf.ConnectionInfo | None:
-    """Return kopf's connection settings, from a kubeconfig or the pod's ServiceAccount.
+def login_handler() -> Any:
+    """Return the handler that gives kopf a session, at its start and after the API server rejects its credentials."""
+    previous: WatchLogin | None = None
 
-    Inside a cluster, the API server is addressed by its IP address, so the watches do not depend on DNS.
-    """
-    if not os.environ.get("KUBECONFIG") and in_cluster():
-        host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ.get("KUBERNETES_SERVICE_PORT", "443")
-        return kopf.ConnectionInfo(
-            server=f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}",
-            ca_path=str(_SERVICE_ACCOUNT / "ca.crt"),
-            token=(_SERVICE_ACCOUNT / "token").read_text().strip(),
-        )
-    return kopf.login_with_kubeconfig(settings=settings)
+    async def login(**_: Any) -> kopf.AiohttpSession | None:
+        nonlocal previous
+        current = await WatchLogin.load()
+        if current == previous:
+            return None  # kopf would retry without a delay. Instead it fails, and `KopfRunner` restarts it later.
+        previous = current
+        return kopf.AiohttpSession(server=current.server, aiohttp_session=current.open_session())
+
+    return login
 
 
 def _startup_handler(application: Application) -> Any:

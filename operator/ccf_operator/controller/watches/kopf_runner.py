@@ -13,6 +13,9 @@ import signal
 import threading
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from typing import Any
+
+import kopf
 
 from ccf_operator.kube.definitions import Definitions
 from ccf_operator.model import logs
@@ -24,11 +27,35 @@ RESTART_BACKOFF = Backoff(1.0, 30.0)
 """Seconds before kopf is restarted after a failure."""
 HEALTHY_AFTER = 5.0
 """Seconds that kopf must run without an error before earlier failures are forgotten."""
+LEFTOVER_GRACE = 6.0
+"""Seconds for tasks to finish after kopf has stopped. kopf itself cancels them after five."""
 
 RunKopf = Callable[[asyncio.Event], Awaitable[None]]
 """Runs kopf once, until the event is set or a signal arrives. Raises the error that stopped kopf, if any."""
 
 _log = logs.get(__name__)
+
+
+async def run_operator(**options: Any) -> None:
+    """Run `kopf.operator` with these options, and make sure that it returns after a failure.
+
+    If one watch fails, kopf closes its session and cancels the other watches once. A watch that is reconnecting ignores
+    that cancellation and waits for a new login, so kopf would wait for it permanently.
+    """
+    earlier = asyncio.all_tasks()
+    roots = await kopf.spawn_tasks(**options)
+
+    async def stop_leftovers() -> None:
+        await asyncio.wait(roots)
+        if leftovers := asyncio.all_tasks() - earlier - {asyncio.current_task()}:
+            _, running = await asyncio.wait(leftovers, timeout=LEFTOVER_GRACE)
+            await cancel_and_wait(*running)
+
+    stopping = asyncio.create_task(stop_leftovers(), name="leftovers")
+    try:
+        await kopf.run_tasks(roots, ignored={*earlier, stopping})
+    finally:
+        await cancel_and_wait(stopping)
 
 
 @dataclass
@@ -116,4 +143,4 @@ class KopfRunner:
                 loop.add_signal_handler(number, self.stop.set)
 
 
-__all__ = ["KopfRunner", "RunKopf"]
+__all__ = ["KopfRunner", "RunKopf", "run_operator"]

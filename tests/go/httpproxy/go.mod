@@ -1,0 +1,3 @@
+module httpproxy
+
+go 1.24

@@ -83,7 +83,8 @@ def _waits_for_scheduling(status: dict[str, Any]) -> bool:
 
 def _hold_evictions(bank: Network) -> None:
     """Else kubectl evicts sooner than anybody can see that the machine is cordoned."""
-    bank.kubectl.apply(bank.manifest(rollout={"evictions": "AfterReplacement"}))
+    # Without Manual, a rebalance onto each uncordoned Kubernetes node would overlap with the next drain.
+    bank.kubectl.apply(bank.manifest(rollout={"evictions": "AfterReplacement", "rebalance": "Manual"}))
     bank.kubectl.run("wait", f"pdb/{bank.name}-trusted", "--for=jsonpath={.status.disruptionsAllowed}=0")
 
 

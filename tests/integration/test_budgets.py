@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
+from ccf_operator.model import labels
+from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.disruption_budgets import recovery_budget
+from ccf_operator.render.metadata import owned_metadata
 from integration.budgets import allowed, settled
+from integration.manifests import minimal
 from integration.world.api import ApiError
 from integration.world.world import World
 
@@ -44,6 +51,27 @@ async def test_none_may_be_evicted_in_a_recovery_and_no_pod_is_ever_under_two_bu
     await world.watch.until("that only its nodes are left", lambda s: len(s.pods) == 3)
     for pod in list(world.watch.pods):
         assert await budgets_of(world, pod) == ["bank-trusted"]
+
+
+def test_no_candidate_is_evicted_when_there_are_more_than_spec_nodes(control_plane, namespace, create_network):
+    def kubectl(*arguments, manifest=None):
+        return control_plane.kubectl("--namespace", namespace, *arguments, stdin=json.dumps(manifest))
+
+    network = NetworkRef("bank", namespace, create_network(minimal(nodes=3))["metadata"]["uid"])
+    for number, ready in enumerate(["False", "True", "True", "True", "True"]):
+        metadata = owned_metadata(network, f"candidate-{number}", {labels.ROLE: "candidate"})
+        spec = {"schedulerName": "none", "containers": [{"name": "ccf", "image": "ccf"}]}
+        kubectl("create", "-f", "-", manifest={"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+        running = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": ready}]}}
+        kubectl("patch", "pod", metadata["name"], "--subresource=status", "--type=merge", "-p", json.dumps(running))
+    kubectl("create", "-f", "-", manifest=recovery_budget(network))
+    counted = kubectl("wait", "pdb/bank-recovery", "--for=jsonpath={.status.currentHealthy}=4")
+    assert counted.returncode == 0, counted.stderr
+
+    for pod in ("candidate-0", "candidate-1"):
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+        path = f"/api/v1/namespaces/{namespace}/pods/{pod}/eviction"
+        assert "disruption budget" in kubectl("create", "--raw", path, "-f", "-", manifest=eviction).stderr
 
 
 async def evict(world: World, pod: str) -> None:

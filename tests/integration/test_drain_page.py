@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.model.labels import SAFE_TO_EVICT
 from integration.budgets import allowed
 from integration.operator_member import SECRET, usable
 from integration.rollouts import complete
@@ -45,6 +46,13 @@ async def test_the_page(governed: World, terminal: Terminal) -> None:
         recovery={"quorumLossWindow": "30s"},
     )
     await world.watch.until("the operator's member is active", usable)
+
+    await world.watch.until(
+        "the Cluster Autoscaler may move the nodes",
+        lambda s: all(
+            s.pods[one["name"]]["metadata"]["annotations"].get(SAFE_TO_EVICT) for one in s.nodes(serving=True)
+        ),
+    )
 
     [after_replacement] = page.section("Block evictions until a node is replaced")
     assert "bank-trusted" in await run(after_replacement.text)

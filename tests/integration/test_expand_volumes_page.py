@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from integration.world.api import ApiError
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from pages import Reading
@@ -105,3 +106,41 @@ async def test_a_refused_expansion_is_reported_and_the_network_keeps_serving(wor
     assert world.watch.status["obstacles"][0]["reason"] == "ExpansionNotAllowed"
     await world.write()
     assert condition(world.watch, "Ready")["status"] == "True"
+
+
+@pytest.mark.parametrize("refused", [True, False], ids=["a LimitRange refuses it", "the volumes do not grow"])
+async def test_a_mistyped_size_can_be_corrected(world: World, refused: bool) -> None:
+    world.forbidden = list  # type: ignore[method-assign]  # The LimitRange causes these refusals, and not RBAC.
+    namespace = f"/api/v1/namespaces/{world.namespace}"
+
+    async def requests() -> list[str]:
+        claims = (await world.api.get(f"{namespace}/persistentvolumeclaims"))["items"]
+        return [one["spec"]["resources"]["requests"]["storage"] for one in claims]
+
+    async def until_requested(size: str) -> None:
+        async with asyncio.timeout(30):
+            while set(await requests()) != {size}:  # noqa: ASYNC110
+                await asyncio.sleep(0.1)
+
+    if refused:
+        limits = [{"type": "PersistentVolumeClaim", "max": {"storage": "100Gi"}}]
+        await world.api.ask(
+            "POST", f"{namespace}/limitranges", {"metadata": {"name": "max"}, "spec": {"limits": limits}}
+        )
+    disks = await storage_class(world, expands=True)
+    await world.operator()
+    await world.open(1, storage={"storageClassName": disks, "size": "10Gi"}, pods={"hostSpread": "Preferred"})
+
+    await world.api.patch(world.path, {"spec": {"storage": {"size": "20Ti"}}})
+    if refused:
+        await world.api.patch(world.path, {"spec": {"nodes": 2}})
+        await world.watch.until("the new PVC is refused", lambda s: len(s.status.get("obstacles") or []) > 1)
+    else:
+        await until_requested("20Ti")
+    with pytest.raises(ApiError, match="minimumSize"):
+        await world.api.patch(world.path, {"spec": {"storage": {"size": "9Gi"}}})
+
+    await world.api.patch(world.path, {"spec": {"storage": {"size": "20Gi"}}})
+    if refused:
+        await world.watch.until("the new node runs", lambda s: sum(bool(one.get("nodeId")) for one in s.nodes()) == 2)
+    await until_requested("20Gi")

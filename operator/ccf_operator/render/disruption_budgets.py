@@ -14,6 +14,14 @@ from ccf_operator.render.metadata import owned_metadata
 
 _RECOVERY_ROLES = [Role.CANDIDATE.value, Role.WINNER.value]
 
+_MORE_THAN_ANY_RECOVERY = 1000
+"""A `minAvailable` that no recovery reaches, so that Kubernetes allows no eviction at any number of candidates.
+
+`maxUnavailable: 0` and `minAvailable: 100%` do not do that. For both, the disruption controller takes the expected
+number of pods from the CCFNetwork's scale subresource, which is `spec.nodes`. The exact number of candidates would be
+outdated whenever a candidate starts, and would let Kubernetes evict one that is not Ready.
+"""
+
 
 def trusted_budget(network: NetworkRef, min_available: int) -> dict[str, Any]:
     """Return the PodDisruptionBudget that keeps `min_available` trusted nodes running."""
@@ -24,9 +32,8 @@ def trusted_budget(network: NetworkRef, min_available: int) -> dict[str, Any]:
 
 def recovery_budget(network: NetworkRef) -> dict[str, Any]:
     """Return the PodDisruptionBudget that prevents the eviction of any candidate or winner."""
-    return _budget(
-        network, names.recovery_budget(network.name), {"maxUnavailable": 0, "selector": _selector(network, "In")}
-    )
+    spec = {"minAvailable": _MORE_THAN_ANY_RECOVERY, "selector": _selector(network, "In")}
+    return _budget(network, names.recovery_budget(network.name), spec)
 
 
 def _selector(network: NetworkRef, operator: str) -> dict[str, Any]:

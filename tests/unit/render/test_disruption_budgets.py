@@ -37,7 +37,9 @@ def test_a_recovery_is_never_drained_away() -> None:
     recovery = recovery_budget(NETWORK)
     candidate = pod(order_of(Command.RECOVER))["metadata"]["labels"]
 
-    assert recovery["spec"]["maxUnavailable"] == 0
+    # Kubernetes computes maxUnavailable and percentages from spec.nodes, which is not the number of candidates.
+    assert "maxUnavailable" not in recovery["spec"]
+    assert recovery["spec"]["minAvailable"] >= 1000
     assert protects(recovery, candidate)
     assert protects(recovery, {**candidate, labels.ROLE: Role.WINNER.value})
     assert not protects(recovery, {**candidate, labels.ROLE: Role.NODE.value})

@@ -1,4 +1,4 @@
-"""This module recreates deleted PVCs for their original PersistentVolumes and verifies them before use.
+"""This module verifies recreated PVCs before they are used.
 
 A PVC with the right name proves nothing. It replaces the recorded PVC only if it is bound to the same PersistentVolume
 and a scan finds the expected generations of this network's volume on it.
@@ -11,12 +11,12 @@ from datetime import datetime
 
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.contract.scan_report import ManifestSummary, parse_report
+from ccf_operator.contract.scan_report import parse_report
 from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import Effect, RecreateClaim, ScanVolume
+from ccf_operator.domain.effects import ScanVolume
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
 
 
@@ -36,27 +36,6 @@ def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime |
     claim = context.claim(volume.name)
     stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context.observation, volume))
     return (volume.retained_since or context.now) if stays else None
-
-
-def claim_changes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Yield the effects that recreate the deleted PVCs whose PersistentVolumes still exist and hold a ledger."""
-    if context.observation.namespace_terminating:
-        return
-    for volume in context.status.volumes:
-        found = volume_on_record(context.observation, volume)
-        if volume.uid is None or volume.name in context.observation.claims or found is None or found.deleting:
-            continue
-        if not volume.lineage and not volume.possibly_opened:
-            continue  # The volume holds no ledger.
-        if found.claim not in (None, (context.namespace, volume.name)):
-            continue
-        yield RecreateClaim(
-            volume=volume.name,
-            persistent_volume=found.name,
-            storage_class=found.storage_class,
-            size=found.capacity,
-            access_modes=found.access_modes,
-        )
 
 
 def claim_scanners(context: ReadOnlyContext) -> dict[str, ScanVolume | None]:
@@ -114,7 +93,9 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     if newer := newer_format(context, claim):
         return f"The operator cannot use the recreated PVC {claim.name}: {newer}"
     report = parse_report(ended.message)
-    shown = report.manifests if report is not None else ManifestSummary()
+    if report is None:
+        return f"The scan of the recreated PVC {claim.name} failed. The operator will scan it again."
+    shown = report.manifests
     ours = {context.uid, *(context.status.adopted.network_uids if context.status.adopted is not None else ())}
     if not shown.networks or not set(shown.networks) <= ours:
         return f"The recreated PVC {claim.name} does not hold this network's data, so the operator does not use it."

@@ -1,7 +1,7 @@
 """This module expands existing PVCs after `spec.storage.size` is increased.
 
 The operator does not read StorageClasses, because the API server rejects the change if the class does not allow
-expansion. The operator never shrinks a PVC.
+expansion. A volume never shrinks, but the request of a PVC that has not grown yet follows a corrected size.
 """
 
 from __future__ import annotations
@@ -28,25 +28,25 @@ class Expansion:
 
 
 def expansion_changes(context: ReadOnlyContext) -> Iterator[ExpandClaim]:
-    """Yield an expansion for each PVC that requests less storage than the spec."""
+    """Yield an expansion for each PVC that is smaller than the spec and requests another size."""
     wanted = to_bytes(context.spec.storage.size)
     for claim in _too_small(context):
         requested = to_bytes(claim.requested)
-        if wanted is not None and requested is not None and requested < wanted:
+        if wanted is not None and requested is not None and requested != wanted:
             yield ExpandClaim(volume=claim.name, uid=claim.uid, size=context.spec.storage.size)
 
 
 def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
     """Return the PVCs whose expansion has not finished, sorted by name.
 
-    A PVC without a live node is left out once it requests enough storage, because its file system grows only when the
+    A PVC without a live node is left out once it requests the right size, because its file system grows only when the
     next node mounts it.
     """
     live = {record.volume for record in context.status.live_nodes()}
     wanted = to_bytes(context.spec.storage.size) or 0
     found = []
     for claim in _too_small(context):
-        if claim.name in live or (to_bytes(claim.requested) or 0) < wanted:
+        if claim.name in live or to_bytes(claim.requested) != wanted:
             refusal = context.observation.refusal(ExpandClaim, of=claim.name)
             found.append(Expansion(claim.name, claim.capacity, refusal, claim.expansion_problem))
     return tuple(sorted(found, key=lambda one: one.volume))

@@ -9,13 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.service_status import Participation
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
-from ccf_operator.domain.nodes.records import current_configuration, trusted_node_ids
+from ccf_operator.domain.nodes.records import current_configuration, voting_node_ids
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
+
+_PARTICIPATING = (None, Participation.PRIMARY, Participation.BACKUP)
 
 
 def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]:
@@ -23,42 +27,67 @@ def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]
 
     `evictable` is the number of nodes that may be evicted while all nodes are healthy.
     """
-    least = min_available(context.status, context.spec, evictable)
+    least = min_available(context.status, evictable)
     if least is not None:
-        yield ApplyTrustedBudget(min_available=least + _leaving(context))
-    yield ApplyRecoveryBudget() if context.status.attempt is not None else RemoveRecoveryBudget()
+        yield ApplyTrustedBudget(min_available=least + _counted_without_vote(context))
+    yield ApplyRecoveryBudget() if _needs_recovery_budget(context) else RemoveRecoveryBudget()
 
 
-def _leaving(context: ReadOnlyContext) -> int:
-    """Return how many running pods the PodDisruptionBudget selects although their nodes have left the configuration.
+def _needs_recovery_budget(context: ReadOnlyContext) -> bool:
+    """Return whether a recovery is in progress, or its winner has not moved to the other PodDisruptionBudget yet."""
+    pods = (context.pod(record) for record in context.status.live_nodes() if record.stop is None)
+    return context.status.attempt is not None or any(pod is not None and _has_recovery_role(pod) for pod in pods)
 
-    They cannot stand in for a trusted node. They must not be evicted yet either, because a retired primary first hands
-    over its role (CCF facts §7.2).
+
+def _has_recovery_role(pod: PodView) -> bool:
+    return pod.labels.get(labels.ROLE) in (labels.Role.CANDIDATE, labels.Role.WINNER)
+
+
+def _counted_without_vote(context: ReadOnlyContext) -> int:
+    """Return how many pods the PodDisruptionBudget counts as available although they add nothing to the quorum.
+
+    A node that has left the configuration must not be evicted yet, because a retired primary first hands over its role
+    (CCF facts §7.2). It counts even if it is not Ready, because it can become Ready again. A node that hangs or is cut
+    off from the primary stays Ready, because the readiness probe only opens a connection.
     """
-    trusted = trusted_node_ids(context.status)
-    pods = (context.pod(record) for record in context.status.live_nodes() if record.node_id not in trusted)
-    running = (pod for pod in pods if pod is not None and pod.ccf.running and not pod.deleting)
-    return sum(
-        pod.labels.get(labels.TRUSTED) == "true" and pod.labels.get(labels.ROLE) == labels.Role.NODE for pod in running
-    )
+    status, voters = context.status, voting_node_ids(context.status)
+    count = 0
+    for record in status.nodes:
+        pod = context.pod(record)
+        if pod is None or pod.deleting or pod.labels.get(labels.TRUSTED) != "true" or _has_recovery_role(pod):
+            continue
+        if record.node_id in voters:
+            count += pod.ready and not _participates(status, record)
+        else:
+            count += pod.ccf.running
+    return count
 
 
-def min_available(status: NetworkStatus, spec: CCFNetworkSpec, evictable: int) -> int | None:
+def _participates(status: NetworkStatus, record: NodeRecord) -> bool:
+    """Return whether nothing suggests that a node has stopped voting."""
+    is_running = record.ended is None and record.stop is None and record.silence is None
+    return is_running and all(one.state in _PARTICIPATING for one in status.quorum.evidence if one.node == record.name)
+
+
+def min_available(status: NetworkStatus, evictable: int) -> int | None:
     """Return how many trusted nodes must stay available, or None if no configuration is known.
 
-    Normally, the result is the number of nodes minus `evictable`, and at least a majority. The majority is capped at
-    `spec.nodes - 1`, because otherwise no Kubernetes node that hosts a CCF node could be drained.
+    The result depends on the configuration and not on `spec.nodes`, and always keeps a majority. For an open service,
+    it is the number of nodes minus `evictable`. During a recovery, and before the service is open, nothing replaces a
+    node before its eviction, so a majority is enough. While the configuration changes, all nodes must stay, because
+    CCF needs a majority of both the old and the new nodes.
 
-    During a recovery, and before the service is open, nothing replaces an evicted node. The result is then a majority,
-    but at most all nodes except one. The winner of a recovery is subtracted from that number, because a separate
-    PodDisruptionBudget protects it.
+    A working winner of a recovery is subtracted, because a separate PodDisruptionBudget protects it.
     """
     configuration, attempt = current_configuration(status), status.attempt
     if configuration is None:
         return None
-    size = len(configuration.nodes)
-    if attempt is None and status.service.opened_at is not None:
-        return max(size - evictable, min(majority(size), spec.nodes - 1))
+    voters = voting_node_ids(status)
+    if configuration.pending:
+        least = len(voters)
+    elif attempt is None and status.service.opened_at is not None:
+        least = max(len(voters) - evictable, majority(len(voters)))
+    else:
+        least = majority(len(voters))
     winner = status.node(attempt.winner.node) if attempt is not None and attempt.winner is not None else None
-    elsewhere = int(winner is not None and winner.node_id in configuration.nodes)
-    return max(0, min(majority(size), size - 1) - elsewhere)
+    return least - int(winner is not None and winner.node_id in voters and _participates(status, winner))

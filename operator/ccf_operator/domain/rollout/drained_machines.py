@@ -17,6 +17,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import is_cordoned, service_joiners
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
+from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.domain.quorum.quorum_loss import majority
@@ -55,25 +56,29 @@ def evictable_nodes(context: ReadOnlyContext) -> int:
     `spec.rollout.evictions` says otherwise, because cluster upgrade tools do not start if a PodDisruptionBudget allows
     no disruptions.
 
-    A network of one or two nodes cannot spare a node, so the result is 0 as long as a replacement can be expected. It
-    is always 0 while a trusted node has not caught up, because the PodDisruptionBudget counts that node although it may
-    not be able to vote yet.
+    The result is always 0 while a trusted node has not caught up, because the PodDisruptionBudget counts that node
+    although it may not be able to vote yet. `min_available` keeps a majority whatever the result is.
     """
     trusted = trusted_node_ids(context.status)
     if any(record.node_id in trusted for record in _joiners_in_progress(context.status)):
         return 0
-    rollout, wanted = context.status.rollout, context.spec.rollout
-    has_stopped = wanted.paused or (rollout is not None and rollout.failure is not None and not has_way_back(context))
-    if has_stopped or context.observation.machines is None or not _is_replacement_expected(context):
-        return 1
-    if joiner_refusal(context) is not None:
+    if not is_replacement_possible(context):
         return 1
     can_spare_one = context.spec.nodes - 1 >= majority(context.spec.nodes)
     return int(
         can_spare_one
-        and wanted.evictions is Evictions.ONE_AT_A_TIME
+        and context.spec.rollout.evictions is Evictions.ONE_AT_A_TIME
         and not drained_machines(context.status, context.observation.machines)
     )
+
+
+def is_replacement_possible(context: ReadOnlyContext) -> bool:
+    """Return whether the operator can detect a drain and start a replacement that is likely to join."""
+    rollout = context.status.rollout
+    has_failed = rollout is not None and rollout.failure is not None and not has_way_back(context)
+    if context.spec.rollout.paused or has_failed or context.observation.machines is None:
+        return False
+    return _is_replacement_expected(context) and joiner_refusal(context) is None
 
 
 def describe_obstructed_drain(context: ReadOnlyContext) -> str | None:
@@ -87,10 +92,14 @@ def describe_obstructed_drain(context: ReadOnlyContext) -> str | None:
         if joiner
         else "Replacement nodes are failing to start or join."
     )
+    drained = f"These Kubernetes nodes are being drained: {', '.join(machines)}. {why}"
+    size = len(trusted_node_ids(context.status))
+    if size == majority(size):
+        return f"{drained} The drain stays blocked, because the service would lose its quorum without a replacement."
     when = f"If that does not change within {REPLACEMENT_TIMEOUT.seconds // 60} minutes, the" if come else "The"
     return (
-        f"These Kubernetes nodes are being drained: {', '.join(machines)}. {why} {when} operator allows the drain to "
-        "evict a CCF node without a replacement, provided that all other nodes are healthy."
+        f"{drained} {when} operator allows the drain to evict a CCF node without a replacement, provided that all "
+        "other nodes are healthy."
     )
 
 
@@ -106,8 +115,9 @@ def _is_replacement_expected(context: ReadOnlyContext) -> bool:
 
 
 def _has_timed_out(record: NodeRecord, now: datetime) -> bool:
-    """Return whether a new node has waited too long to start or to register with the primary."""
-    since = record.state_since if record.state in _WAITING_STATES else record.unregistered_since
+    """Return whether a new node has waited too long to start, to register with the primary or for its DNS record."""
+    running_since = record.unregistered_since or awaits_record_since(record)
+    since = record.state_since if record.state in _WAITING_STATES else running_since
     return since is not None and now - since >= REPLACEMENT_TIMEOUT
 
 

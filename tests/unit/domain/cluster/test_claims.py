@@ -8,14 +8,14 @@ import pytest
 
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.adoption.orphaned_volumes import scans_of_orphaned_volumes
-from ccf_operator.domain.cluster.claims import claim_changes
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.effects import RecreateClaim, ScanVolume
+from ccf_operator.domain.effects import DeletePod, RecreateClaim, ScanVolume
+from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView, Terminated
 from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
 from ccf_operator.model.labels import ROLE, Role
-from unit.domain.given import UID, attempt, candidate, claim, context, end, pod, record, status, volume
+from unit.domain.given import UID, attempt, candidate, claim, context, end, ended_container, pod, record, status, volume
 
 VOLUME = PersistentVolumeView(
     "pv-v-a", "uid-pv", "Retain", False, ("default", "v-a"), "uid-v-a", "fast", "10Gi", ("ReadWriteOnce",)
@@ -137,3 +137,15 @@ def test_it_is_not_even_read(of: VolumeRecord, found: PersistentVolumeView, obse
 
 def test_another_s_pod_says_nothing() -> None:
     assert after_pass(None, VOLUME, read(OURS, owner_uid="another")).status.volumes[0].uid == "uid-v-a"
+
+
+@pytest.mark.parametrize("container", [ContainerView(), ended_container(137)], ids=["before its start", "running"])
+def test_an_evicted_scanner_is_replaced(container: ContainerView) -> None:
+    evicted = read(OURS, phase="Failed", reason="Evicted", scanner=container)
+    ctx = after_pass(None, VOLUME, evicted, after=3600)
+    assert ctx.status.volumes[0].uid == "uid-v-a"
+    assert ctx.effects == [DeletePod(pod=evicted.name, uid=evicted.uid)]
+
+
+def test_a_scanner_that_found_other_data_is_not_replaced() -> None:
+    assert after_pass(None, VOLUME, read({**OURS, "networks": ["another"]}), after=3600).effects == []

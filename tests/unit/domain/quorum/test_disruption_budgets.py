@@ -3,8 +3,10 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.node_status import Command
+from ccf_operator.api.service_status import Participation
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
+from ccf_operator.domain.nodes.records import label_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes, min_available
 from ccf_operator.model import labels
 from unit.domain.given import (
@@ -13,8 +15,10 @@ from unit.domain.given import (
     chosen_node,
     configuration,
     context,
+    end,
     node_id,
     pod,
+    quorum_without,
     record,
     service,
     spec,
@@ -27,19 +31,20 @@ def wanted(of: NetworkStatus, evictable: int = 0) -> list[Effect]:
 
 
 @pytest.mark.parametrize(
-    ("nodes", "held", "let_go"), [("a", 1, 0), ("ab", 2, 1), ("abc", 3, 2), ("abcd", 4, 3), ("abcde", 5, 4)]
+    ("nodes", "held", "let_go"), [("a", 1, 1), ("ab", 2, 2), ("abc", 3, 2), ("abcd", 4, 3), ("abcde", 5, 4)]
 )
 def test_all_nodes_stay_but_the_one_that_may_be_evicted(nodes: str, held: int, let_go: int) -> None:
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=len(nodes)))
 
-    assert (min_available(of.status, of.spec, 0), min_available(of.status, of.spec, 1)) == (held, let_go)
+    assert (min_available(of.status, 0), min_available(of.status, 1)) == (held, let_go)
 
 
 @pytest.mark.parametrize(("nodes", "least"), [("a", 1), ("ab", 2), ("abc", 2)])
-def test_none_is_evicted_that_a_majority_needs_while_others_are_missing(nodes: str, least: int) -> None:
-    of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=5))
+@pytest.mark.parametrize("in_spec", [1, 2, 3, 5])
+def test_a_majority_stays_whatever_the_spec_asks_for(nodes: str, least: int, in_spec: int) -> None:
+    of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=in_spec))
 
-    assert min_available(of.status, of.spec, 1) == least
+    assert ApplyTrustedBudget(least) in budget_changes(of, 1)
 
 
 @pytest.mark.parametrize(
@@ -54,10 +59,10 @@ def test_a_node_that_leaves_makes_up_for_no_other(label: str, deleting: bool, le
     assert ApplyTrustedBudget(least) in budget_changes(context(of, pods={"d": leaving}), 0)
 
 
-def test_a_service_that_is_not_open_yet_holds_up_no_drain() -> None:
+def test_a_service_that_is_not_open_yet_keeps_its_quorum() -> None:
     of = status(record("a"), configuration=configuration("a"), service=service(opened_at=None))
 
-    assert min_available(of, spec(), 0) == 0
+    assert min_available(of, 0) == 1
 
 
 def test_no_budget_is_made_of_a_configuration_that_nobody_knows() -> None:
@@ -68,20 +73,53 @@ def test_candidates_are_kept_while_their_attempt_lasts() -> None:
     tried = attempt(candidate("a"))
     of = status(record("a"), record("r-a", attempt=1), configuration=configuration("a"), attempt=tried)
 
-    assert wanted(of) == [ApplyTrustedBudget(0), ApplyRecoveryBudget()]
+    assert wanted(of) == [ApplyTrustedBudget(1), ApplyRecoveryBudget()]
     assert wanted(of.model_copy(update={"attempt": None})) == [ApplyTrustedBudget(1), RemoveRecoveryBudget()]
 
 
-@pytest.mark.parametrize(("joiners", "least"), [([], 0), (["j1"], 0), (["j1", "j2"], 1), (["j1", "j2", "j3", "j4"], 2)])
+@pytest.mark.parametrize(("joiners", "least"), [([], 0), (["j1"], 1), (["j1", "j2"], 1), (["j1", "j2", "j3", "j4"], 2)])
 def test_the_winner_counts_though_it_is_under_a_budget_of_its_own(joiners: list[str], least: int) -> None:
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("r-a", *joiners))
     nodes = [record("r-a", attempt=1, command=Command.RECOVER), *(record(j, attempt=1) for j in joiners)]
 
-    assert min_available(status(*nodes, attempt=recovering), spec(), 0) == least
+    assert min_available(status(*nodes, attempt=recovering), 0) == least
 
 
 def test_a_winner_that_is_not_part_of_the_configuration_is_not_counted() -> None:
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("j1", "j2", "j3"))
     winner = record("r-a", attempt=1, node_id=node_id("r-a"))
 
-    assert min_available(status(winner, attempt=recovering), spec(), 0) == 2
+    assert min_available(status(winner, attempt=recovering), 0) == 2
+
+
+def test_a_winner_that_has_terminated_is_not_counted() -> None:
+    recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("r-a", "j1", "j2"))
+
+    assert min_available(status(record("r-a", attempt=1, ended=end()), attempt=recovering), 0) == 2
+
+
+@pytest.mark.parametrize(("role", "kept"), [("winner", True), ("candidate", True), ("node", False)])
+def test_the_winner_is_protected_until_its_role_label_changes(role: str, kept: bool) -> None:
+    of = context(
+        status(record("a"), configuration=configuration("a")), pods={"a": pod("a", labels={labels.ROLE: role})}
+    )
+
+    assert (ApplyRecoveryBudget() in budget_changes(of, 1)) is kept
+
+
+@pytest.mark.parametrize(("committed", "pending"), [("a", "ab"), ("abc", "abcd"), ("abc", "ab"), ("abc", "abd")])
+def test_no_node_is_evicted_while_the_configuration_changes(committed: str, pending: str) -> None:
+    nodes = sorted({*committed, *pending})
+    of = context(status(*map(record, nodes), configuration=configuration(*committed, pending=[pending])))
+
+    assert ApplyTrustedBudget(len(nodes)) in budget_changes(of, 1)
+    assert [one.pod for one in label_changes(of) if (labels.TRUSTED, "true") in one.labels] == nodes
+
+
+@pytest.mark.parametrize("state", [Participation.SILENT, Participation.NO_PRIMARY])
+@pytest.mark.parametrize("ready", [True, False])
+def test_a_node_that_does_not_vote_leaves_no_room_for_an_eviction(state: Participation, ready: bool) -> None:
+    of = status(*map(record, "abc"), configuration=configuration(*"abc"), quorum=quorum_without("c", state))
+    pods = {name: pod(name, labels={labels.TRUSTED: "true"}, ready=ready or name != "c") for name in "abc"}
+
+    assert ApplyTrustedBudget(sum(one.ready for one in pods.values())) in budget_changes(context(of, pods=pods), 1)

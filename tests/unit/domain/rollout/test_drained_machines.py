@@ -13,7 +13,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.disruption_budgets import min_available
-from ccf_operator.domain.rollout.drained_machines import evictable_nodes
+from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, evictable_nodes
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (
@@ -153,7 +153,7 @@ def test_a_node_that_gives_up_meanwhile_does_not_stop_it() -> None:
 
 
 def least(ctx: Draft) -> int | None:
-    return min_available(ctx.status, ctx.spec, evictable_nodes(ctx))
+    return min_available(ctx.status, evictable_nodes(ctx))
 
 
 def test_one_may_be_evicted_while_no_machine_is_seen_to_be_drained_unless_the_spec_says_otherwise() -> None:
@@ -166,6 +166,15 @@ def test_a_network_without_a_node_to_spare_has_none_evicted(nodes: int) -> None:
     few = ABC[:nodes]
     known = status(*few, configuration=configuration(*(record.name for record in few)))
     assert least(context(known, spec=spec(nodes=nodes), machines={})) == nodes
+
+
+@pytest.mark.parametrize("nodes", [1, 2])
+def test_the_quorum_is_kept_even_if_no_replacement_is_possible(nodes: int, wording) -> None:
+    failed = JoinFailures(count=3, last_at=at(0))
+    known = status(*ABC[:nodes], configuration=configuration(*"ab"[:nodes]), join_failures=failed)
+    ctx = context(known, spec=spec(nodes=nodes), machines={"m-a": machine("m-a", cordoned=True)})
+    assert least(ctx) == nodes
+    assert describe_obstructed_drain(ctx) == wording
 
 
 def test_no_node_is_evicted_that_is_replaced_first() -> None:

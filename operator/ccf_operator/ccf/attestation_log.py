@@ -31,19 +31,27 @@ class Attested:
     snp_measurement: str | None = None
 
 
+def logged_quote(output: str) -> tuple[str, bytes] | None:
+    """Return the format and the bytes of the quote in the start of a node's log, or None if there is no valid line."""
+    line = _LINE.search(output)
+    try:
+        return None if line is None else (line["format"], base64.urlsafe_b64decode(line["quote"]))
+    except ValueError:
+        return None
+
+
 def attested_in(output: str) -> Attested | None:
     """Return the attestation values that a node logged at startup. `output` is the start of the node's log.
 
     Return None if the log has no valid attestation line, or if the platform is neither SEV-SNP nor virtual.
     """
-    line = _LINE.search(output)
-    if line is None:
+    if (logged := logged_quote(output)) is None:
         return None
+    quote_format, quote = logged
     try:
-        quote = base64.urlsafe_b64decode(line["quote"])
-        if line["format"] == "AMD_SEV_SNP_v1" and len(quote) == _SNP_REPORT_BYTES:
+        if quote_format == "AMD_SEV_SNP_v1" and len(quote) == _SNP_REPORT_BYTES:
             return Attested(quote[_SNP_HOST_DATA].hex(), quote[_SNP_MEASUREMENT].hex())
-        if line["format"] == "Insecure_Virtual":
+        if quote_format == "Insecure_Virtual":
             # The value becomes part of a command that users paste, so accept only hexadecimal digits.
             digest = bytes.fromhex(json.loads(quote)["host_data"])
             return Attested(digest.hex()) if len(digest) == 32 else None

@@ -23,7 +23,7 @@ _LAUNCHERS = frozenset({"sh", "bash", "dash", "env", "tini", "dumb-init"})
 
 def is_virtual(spec: CCFNetworkSpec) -> bool:
     """Return whether the spec's nodes run without confidential hardware."""
-    return not spec.attestation.model_dump(exclude_defaults=True)
+    return not spec.is_confidential and not spec.attestation.model_dump(exclude_defaults=True)
 
 
 def application_file(spec: CCFNetworkSpec) -> str | None:

@@ -14,9 +14,11 @@ from itertools import accumulate
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
 from ccf_operator.api.node_status import TerminationEvidence
+from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, deciding_minority
 from ccf_operator.domain.recovery.data_loss.findings import (
     AttemptNotRead,
@@ -113,6 +115,7 @@ def tolerated_volume_losses(context: ReadOnlyContext) -> int | None:
     The result holds whichever Kubernetes nodes are lost. A negative result means that a recovery would already require
     approval, and is the number of missing volumes. The result is None if no service is open or a recovery is in
     progress. All volumes of a lost Kubernetes node count as lost, because a power failure can drop their last writes.
+    The volume of a node with its own VM never counts, because a recovery must terminate the node first.
     """
     status = context.status
     if status.attempt is not None or status.service.opened_at is None or status.configuration is None:
@@ -128,7 +131,9 @@ def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[
     for node, volume in volumes_of(context, set(nodes)).items():
         record = context.status.by_node_id(node)
         # Without a node record, it is unknown how the node terminated, so relying on its volume requires approval.
-        if record is None or context.claim(volume) is None or volume in incomplete:
+        if record is None or context.claim(volume) is None or volume in incomplete or lacks_ledger(record):
+            continue
+        if record.own_vm:
             continue
         if record.ended is None or why_writes_may_be_lost(context.status, context.spec.recovery, node) is None:
             found[record.machine.name if record.machine is not None else volume] += 1
@@ -150,8 +155,38 @@ def incomplete_volumes(status: NetworkStatus) -> set[str]:
     return {record.volume for record in lacking if is_latest_generation(status, record.volume, record.generation)}
 
 
+def had_own_vm(status: NetworkStatus, node_id: str) -> bool:
+    """Return whether a node's pod had its own VM. The current spec does not matter, because it may have changed.
+
+    If nothing records how the node ran, assume that it ran like the network's other nodes.
+    """
+    if (record := status.by_node_id(node_id)) is not None:
+        return bool(record.own_vm)
+    if status.adopted is not None and node_id in status.adopted.node_volumes:
+        return _adopted_risk(status, node_id) is WriteRisk.OWN_VM
+    return any(other.own_vm for other in status.nodes)
+
+
+def doubt_despite_trusted_disks(status: NetworkStatus, node_id: str) -> DiskDoubt | None:
+    """Return why a node's writes may never have left its pod, or None.
+
+    `trustMachineDisks` is a statement about the storage of Kubernetes nodes, so it does not cover such writes.
+    """
+    if had_own_vm(status, node_id):
+        return DiskDoubt.OWN_VM
+    record = status.by_node_id(node_id)
+    is_missing = lacks_ledger(record) if record is not None else _adopted_risk(status, node_id) is not None
+    return DiskDoubt.WRITES_MISSING if is_missing else None
+
+
+def _adopted_risk(status: NetworkStatus, node_id: str) -> WriteRisk | None:
+    return (status.adopted.write_risks or {}).get(node_id) if status.adopted is not None else None
+
+
 def why_writes_may_be_lost(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
     """Return why a node's last writes may be missing from its volume, or None if they are known to be there."""
+    if (doubt := doubt_despite_trusted_disks(status, node_id)) is not None:
+        return doubt
     if recovery_spec.trust_machine_disks:
         return None
     if status.adopted is not None and node_id in status.adopted.disks_kept:

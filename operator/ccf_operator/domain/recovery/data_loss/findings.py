@@ -37,6 +37,10 @@ class DiskDoubt(StrEnum):
     OUT_OF_SERVICE = "OutOfService"
     MACHINE_DELETED = "MachineDeleted"
     MACHINE_RESTARTED = "MachineRestarted"
+    OWN_VM = "OwnVM"
+    """The pod had its own VM. Its write cache is lost on every termination, whatever happens to the Kubernetes node."""
+    WRITES_MISSING = "WritesMissing"
+    """The write check found that the node's writes did not reach its volume."""
 
 
 class ConfigurationOrigin(StrEnum):
@@ -199,6 +203,10 @@ class LossAssessment:
     def loss_possible(self) -> bool:
         """Whether a committed transaction may be missing."""
         return bool(self.findings)
+
+    def has_doubt(self, doubt: DiskDoubt) -> bool:
+        """Return whether a ledger fails to count for this reason."""
+        return any(doubt in dict(found.doubts) for found in self.findings if isinstance(found, TooFewLedgers))
 
     def canonical(self) -> list[list[object]]:
         """Return the findings as JSON values for a digest: the kind of each finding, followed by its fields."""

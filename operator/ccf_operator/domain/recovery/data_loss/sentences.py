@@ -33,6 +33,8 @@ _DOUBTS: Mapping[DiskDoubt, str] = {
     DiskDoubt.MACHINE_RESTARTED: (
         "the Kubernetes node was not seen running with the same boot ID after the process exited"
     ),
+    DiskDoubt.OWN_VM: "the pod had its own VM, which loses cached writes whenever it stops",
+    DiskDoubt.WRITES_MISSING: "the pod's runtime did not write to the volume",
 }
 
 

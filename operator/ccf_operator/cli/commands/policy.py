@@ -1,0 +1,129 @@
+"""Implements `policy template`, which prints the input for the generator of a confidential network's policy."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+from pydantic import ValidationError
+
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.versions.releases import ASSUMED
+from ccf_operator.cli import completion_words, policy_template
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.kubectl import Kubectl
+from ccf_operator.cli.manifest_file import read_objects
+from ccf_operator.cli.network import load
+from ccf_operator.cli.options import Format, on_cluster
+from ccf_operator.cli.output import write
+from ccf_operator.cli.preflight.manifest import parse_manifest
+from ccf_operator.cli.terminal import error_console
+from ccf_operator.cli.tolerant_reading import UPGRADE
+from ccf_operator.cli.user_files import name_of
+from ccf_operator.cli.version_option import supported_version
+from ccf_operator.domain.image_versions import version_of_image
+
+policy = typer.Typer(no_args_is_help=True, help="Prepare the security policy of a confidential network.")
+
+Name = Annotated[
+    str | None,
+    typer.Argument(
+        metavar="[NETWORK]",
+        help="Name of the CCFNetwork. You can omit it if the manifest contains only one network.",
+        autocompletion=completion_words.networks,
+    ),
+]
+File = Annotated[
+    Path | None,
+    typer.Option(
+        *("--filename", "-f"),
+        metavar="FILE",
+        help="Read the network from this manifest, and do not contact the cluster. Specify - to read the standard "
+        "input.",
+    ),
+]
+Version = Annotated[
+    str | None,
+    typer.Option(
+        "--ccf-version",
+        metavar="VERSION",
+        help="CCF version in the image. The default is spec.ccfVersion, or the version that the operator detected.",
+    ),
+]
+
+
+@policy.command("template")
+@on_cluster
+async def template(kubectl: Kubectl, name: Name = None, filename: File = None, ccf_version: Version = None) -> None:
+    """Print the input for Microsoft's policy generator.
+
+    Pass the output to 'az confcom acipolicygen --virtual-node-yaml'. The resulting policy fits every node of the
+    network. Generate a new policy whenever the output changes, for example after you change the image, the command,
+    the environment variables or the log level.
+    """
+    wanted = supported_version(ccf_version) if ccf_version is not None else None
+    if filename is not None:
+        name, raw = _from_manifest(filename, name)
+        spec, status = _parse(raw, name, Exit.USAGE, "Correct the manifest."), NetworkStatus()
+    elif name is not None:
+        network = await load(kubectl, name)
+        # A field that this plugin does not know could change the pod, so it is an error here.
+        spec, status = _parse(network.spec, name, Exit.CLUSTER, UPGRADE), network.status
+    else:
+        raise Failure(Exit.USAGE, "No network is specified.", "Specify its name, or its manifest with --filename.")
+    if not spec.is_confidential:
+        why = f"CCFNetwork {name} does not set spec.confidential, so its pods have no security policy."
+        fix = "Add spec.confidential to the manifest, and pass it with --filename. The ConfigMap need not exist yet."
+        raise Failure(Exit.USAGE, why, fix)
+    if wanted is None and spec.ccf_version is not None:
+        wanted = supported_version(spec.ccf_version, "spec.ccfVersion:")
+    version = wanted or version_of_image(spec, status.images)
+    write(policy_template.template(spec, version or ASSUMED), Format.YAML)
+    if version is None and policy_template.depends_on_version(spec):
+        _warn(
+            f"The template assumes CCF {ASSUMED}, because the version in the image is unknown. Other major "
+            "versions have other arguments. Specify the version with --ccf-version."
+        )
+    if not policy_template.is_pinned(spec.image):
+        _warn(
+            f"The image {spec.image} is not pinned by digest. If its tag moves, the policy denies every new node, "
+            "including those of a recovery. Add @sha256:DIGEST to spec.image."
+        )
+    if spec.dns_suffix is None:
+        _warn(
+            "spec.dnsSuffix is not set. Confidential pods have no cluster DNS by default, so the nodes may not find "
+            "each other. Set it before you create the network. It does not change the policy."
+        )
+
+
+def _from_manifest(file: Path, name: str | None) -> tuple[str, Any]:
+    """Return the name and the raw spec of the selected network. Raises Failure unless exactly one matches."""
+    source = name_of(file)
+    networks = parse_manifest(read_objects(file), source, "default", enforced=False).networks
+    matching = [one for one in networks if name in (None, one["metadata"]["name"])]
+    if len(matching) == 1:
+        return matching[0]["metadata"]["name"], matching[0].get("spec")
+    if not networks:
+        raise Failure(Exit.USAGE, f"{source} contains no CCFNetwork.", "Provide the manifest of the network.")
+    problem = "more than one matching CCFNetwork" if matching else f"no CCFNetwork named {name!r}"
+    names = ", ".join(one["metadata"]["name"] for one in networks)
+    why = f"{source} contains {problem}. It contains these networks: {names}."
+    raise Failure(Exit.USAGE, why, "Specify a name that occurs exactly once in the manifest.")
+
+
+def _parse(raw: Any, name: str, code: Exit, fix: str) -> CCFNetworkSpec:
+    try:
+        return CCFNetworkSpec.model_validate(raw)
+    except ValidationError as error:
+        # A misspelled required field is also reported as missing, but the misspelling is what the user must find.
+        unknown = [one for one in error.errors() if one["type"] == "extra_forbidden"]
+        first = (unknown or error.errors())[0]
+        problem = "the field is unknown" if unknown else first["msg"]
+        field = ".".join(map(str, ("spec", *first["loc"])))
+        raise Failure(code, f"Cannot read {field} of CCFNetwork {name}: {problem}", fix) from error
+
+
+def _warn(message: str) -> None:
+    error_console().print(f"warning: {message}", style="warn", soft_wrap=True)

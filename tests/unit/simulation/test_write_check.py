@@ -1,0 +1,165 @@
+"""A runtime that never writes to the volume is found before a service opens, and before a rollout loses the ledger."""
+
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.node_status import WriteCheckResult
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind, Actor
+from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.api.status import Phase
+from ccf_operator.domain.effects import CheckWrites
+from ccf_operator.domain.protection.write_check import RETRY_AFTER
+from unit.simulation import governed
+from unit.simulation.history import History
+from unit.simulation.kubernetes_model import COPYING_RUNTIME, IMAGES
+from unit.simulation.scenarios import check_whole, ends_whole, kill, names, opened, reconcile_until
+
+SHARING_RUNTIME = "gvisor"
+
+
+def change(history, section, **fields):
+    changed = getattr(history.spec, section).model_copy(update=fields)
+    history.spec = history.spec.model_copy(update={section: changed})
+    history.generation += 1
+
+
+def recoverable(history):
+    [found] = [one for one in history.status.conditions if one.type == "Recoverable"]
+    return found.status, found.reason
+
+
+def results(history):
+    return {record.write_check and record.write_check.result for record in history.status.live_nodes()}
+
+
+def runtimes(history):
+    return [pod.runtime_class for pod in history.processes()]
+
+
+def run(history, reconciles=40):
+    for _ in range(reconciles):
+        history.reconcile()
+        history.trust_and_remove()
+
+
+def assert_blocked(history):
+    status = history.status
+    assert (status.phase, status.reason) == (Phase.BLOCKED, Reason.LEDGER_NOT_ON_VOLUME)
+    assert (status.required_action.actor, recoverable(history)) == (Actor.PERSON, ("False", "LedgerNotOnVolume"))
+
+
+def test_a_sharing_runtime_is_checked_before_the_opening_and_before_a_recovery():
+    history = History(pods={"runtimeClassName": SHARING_RUNTIME})
+    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    assert results(history) == {WriteCheckResult.FOUND}
+    ends_whole(history)
+    kill(history)
+    reconcile_until(history, lambda: history.asks(ActionKind.ACCEPT_SERVICE))
+    assert results(history) == {WriteCheckResult.FOUND}
+    ends_whole(history)
+    assert recoverable(history) == ("True", "VolumesPresent")
+
+
+def test_a_copying_runtime_blocks_a_new_service_until_the_risk_is_accepted(wording):
+    history = History(1, pods={"runtimeClassName": COPYING_RUNTIME})
+    history.settle()
+    assert_blocked(history)
+    assert all(status.phase is not Phase.AWAITING_OPEN for status in history.statuses)
+    assert f"{history.status.message}\n{history.status.next_step}" == wording
+    change(history, "recovery", allow_unverified_volumes=True)
+    history.settle()
+    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert recoverable(history) == ("False", "LedgerNotOnVolume")
+
+
+def test_a_later_check_that_cannot_run_does_not_clear_a_missing_ledger():
+    history = History(1, pods={"runtimeClassName": COPYING_RUNTIME})
+    history.settle()
+    history.refused = frozenset({CheckWrites})
+    history.pass_time(RETRY_AFTER.total_seconds())
+    run(history, 12)
+    assert_blocked(history)
+
+
+def test_a_refused_check_does_not_block_the_opening_and_is_repeated():
+    history = History(1, pods={"runtimeClassName": SHARING_RUNTIME})
+    history.refused = frozenset({CheckWrites})
+    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    history.open()
+    history.settle()
+    assert recoverable(history) == ("Unknown", "LedgerUnchecked")
+    history.refused = frozenset()
+    history.pass_time(RETRY_AFTER.total_seconds())
+    run(history, 4)
+    assert recoverable(history) == ("True", "VolumesPresent")
+
+
+def test_an_exclusive_volume_is_reported_as_unchecked(wording):
+    history = History(1, pods={"runtimeClassName": SHARING_RUNTIME}, storage={"accessMode": "ReadWriteOncePod"})
+    history.settle()
+    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert history.status.message == wording
+    ends_whole(history)
+    assert recoverable(history) == ("Unknown", "LedgerUnchecked")
+
+
+def test_a_recovery_into_a_copying_runtime_is_blocked_and_can_be_repeated_without_it():
+    history = governed.opened()
+    kill(history)
+    change(history, "pods", runtime_class_name=COPYING_RUNTIME)
+    history.settle()
+    assert_blocked(history)
+    assert not history.consortium.open
+    change(history, "pods", runtime_class_name=None)
+    history.decide(Action.ABORT)
+    history.settle()
+    history.decide(Action.RESUME)
+    ends_whole(history)
+
+
+@pytest.mark.parametrize(("start", "nodes"), [(opened, 1), (opened, 3), (governed.opened, 3)])
+def test_a_rollout_to_a_copying_runtime_stops_after_one_node_and_rolls_back(start, nodes):
+    history = start(nodes)
+    change(history, "pods", runtime_class_name=COPYING_RUNTIME)
+    for _ in range(40):
+        run(history, 1)
+        assert runtimes(history).count(None) > nodes // 2
+    assert (history.status.reason, runtimes(history)) == (Reason.ROLLOUT_STOPPED, [None] * nodes)
+
+
+def test_a_rollout_to_a_sharing_runtime_completes():
+    history = governed.opened()
+    change(history, "pods", runtime_class_name=SHARING_RUNTIME)
+    run(history, 60)
+    check_whole(history)
+    assert runtimes(history) == [SHARING_RUNTIME] * 3
+
+
+def test_a_rollout_that_cannot_be_checked_waits_until_the_risk_is_accepted():
+    history = governed.opened()
+    history.refused = frozenset({CheckWrites})
+    change(history, "pods", runtime_class_name=SHARING_RUNTIME)
+    run(history, 60)
+    assert (history.status.rollout.phase, runtimes(history).count(None)) == (RolloutPhase.WAITING, 2)
+    change(history, "recovery", allow_unverified_volumes=True)
+    run(history)
+    assert runtimes(history) == [SHARING_RUNTIME] * 3
+
+
+def test_an_open_service_on_a_copying_runtime_is_only_reported_and_can_be_rolled_out():
+    history = History(1, pods={"runtimeClassName": COPYING_RUNTIME})
+    history.settle()
+    before = names(history)
+    history.open()
+    history.settle()
+    assert (history.is_whole(), names(history)) == (True, before)
+    assert recoverable(history) == ("False", "LedgerNotOnVolume")
+    history.correct_image(IMAGES[1])
+    run(history, 25)
+    assert [pod.image for pod in history.processes()] == [IMAGES[1]]
+    change(history, "pods", runtime_class_name=None)
+    run(history, 25)
+    assert (runtimes(history), recoverable(history)) == ([None], ("True", "VolumesPresent"))

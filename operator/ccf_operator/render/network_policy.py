@@ -43,10 +43,12 @@ def network_policy(
     clients: Sequence[Mapping[str, Any]] | None,
     *,
     peers_use_operator_interface: bool,
+    members: Sequence[Mapping[str, Any]] | None = None,
 ) -> dict[str, Any]:
     """Return the NetworkPolicy for all pods of a network.
 
-    `clients` lists the NetworkPolicy peers that may use the client interface. None allows all sources.
+    `clients` lists the NetworkPolicy peers that may use the client interface. None allows all sources. `members` lists
+    additional peers for that interface.
     """
     own = {"podSelector": {"matchLabels": labels.network_labels(network)}}
     operators = {
@@ -58,6 +60,7 @@ def network_policy(
         _rule(_OPERATOR_PORTS, operators),
         *([_rule((names.OPERATOR_PORT,), own)] if peers_use_operator_interface else []),
         *([_rule((names.CLIENT_PORT,), *clients or ())] if clients is None or clients else []),
+        *([_rule((names.CLIENT_PORT,), *members)] if members else []),
     ]
     return {
         "apiVersion": "networking.k8s.io/v1",

@@ -1,39 +1,70 @@
-"""Renders the two Services of a network: one for clients, and a headless one that gives the nodes their DNS names."""
+"""Renders the Services of a network: for clients, for members, and a headless one that gives the nodes DNS names."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ccf_operator.api.exposure import Services, ServiceSettings, ServiceType
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.metadata import owned_metadata
 
+EXTERNAL_DNS_PREFIXES = ("external-dns.kubernetes.io/", "external-dns.alpha.kubernetes.io/")
+"""The annotation prefixes of newer and older external-dns releases. Each release reads only one of them."""
 
-def services(network: NetworkRef) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Return the client Service and the headless Service."""
-    return client_service(network), nodes_service(network)
+RECORD_TTL_SECONDS = 10
+"""The TTL of the DNS records. It is short, because another pod can receive the address of a terminated node."""
 
 
-def client_service(network: NetworkRef) -> dict[str, Any]:
+def services(
+    network: NetworkRef, dns_suffixes: Sequence[str] = (), settings: Services | None = None
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the Services that a network cannot work without: the client Service and the headless Service."""
+    return client_service(network, settings), nodes_service(network, dns_suffixes)
+
+
+def client_service(network: NetworkRef, settings: Services | None = None) -> dict[str, Any]:
     """Return the Service for clients. It selects only the nodes that are labeled to receive traffic."""
-    return _service(
-        network,
-        names.client_service(network.name),
-        {
-            "type": "ClusterIP",
-            "selector": {**labels.network_labels(network), labels.TRAFFIC: "true"},
-            "ports": [_port("client", names.CLIENT_PORT)],
-        },
-    )
+    own = settings.client if settings is not None else None
+    return _exposed_service(network, names.client_service(network.name), labels.TRAFFIC, own)
 
 
-def nodes_service(network: NetworkRef) -> dict[str, Any]:
+def governance_service(network: NetworkRef, settings: Services | None = None) -> dict[str, Any]:
+    """Return the Service for members.
+
+    It ignores readiness. The operator labels only nodes that have just answered it, and a recovery must not wait for
+    the next readiness probe or for an injected container.
+    """
+    own = settings.governance if settings is not None else None
+    service = _exposed_service(network, names.governance_service(network.name), labels.GOVERNANCE, own)
+    service["spec"]["publishNotReadyAddresses"] = True
+    return service
+
+
+def _exposed_service(network: NetworkRef, name: str, label: str, settings: ServiceSettings | None) -> dict[str, Any]:
+    """Return a Service for the client interface of the pods that have `label`.
+
+    It omits what the user has not set, such as the node port. Server-side apply leaves those fields to the cluster.
+    """
+    given = (settings or ServiceSettings()).model_dump(mode="json", by_alias=True)
+    annotations = given.pop("annotations")
+    spec = {
+        "type": ServiceType.CLUSTER_IP.value,
+        **{field: value for field, value in given.items() if value},
+        "selector": {**labels.network_labels(network), label: "true"},
+        "ports": [_port("client", names.CLIENT_PORT)],
+    }
+    return _service(network, name, spec, annotations)
+
+
+def nodes_service(network: NetworkRef, dns_suffixes: Sequence[str] = ()) -> dict[str, Any]:
     """Return the headless Service that gives each node its DNS name.
 
     It also publishes pods that are not ready, because other nodes must reach a node that is still joining or recovering
-    (CCF facts §11).
+    (CCF facts §11). For each of `dns_suffixes`, external-dns creates one record for every pod that sets `hostname`.
     """
-    return _service(
+    service = _service(
         network,
         names.nodes_service(network.name),
         {
@@ -49,16 +80,23 @@ def nodes_service(network: NetworkRef) -> dict[str, Any]:
             ],
         },
     )
+    domains = ",".join(names.nodes_domain(network.name, network.namespace, suffix) for suffix in dns_suffixes)
+    for prefix in EXTERNAL_DNS_PREFIXES if domains else ():
+        service["metadata"]["annotations"] |= {f"{prefix}hostname": domains, f"{prefix}ttl": str(RECORD_TTL_SECONDS)}
+    return service
 
 
 def _port(name: str, number: int) -> dict[str, Any]:
     return {"name": name, "port": number, "targetPort": name, "protocol": "TCP"}
 
 
-def _service(network: NetworkRef, name: str, spec: dict[str, Any]) -> dict[str, Any]:
+def _service(
+    network: NetworkRef, name: str, spec: dict[str, Any], annotations: Mapping[str, str] | None = None
+) -> dict[str, Any]:
     return {
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": owned_metadata(network, name),
-        "spec": spec,
+        "metadata": owned_metadata(network, name, annotations=annotations),
+        # CCF listens and connects only over IPv4, whichever family the cluster prefers. See also `kube.ip_families`.
+        "spec": {**spec, "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack"},
     }

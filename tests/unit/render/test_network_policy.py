@@ -7,13 +7,13 @@ The test cluster enforces none. So the rendered policy is evaluated here, for th
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from ipaddress import ip_address, ip_network
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.model import labels, names
@@ -28,21 +28,16 @@ from ccf_operator.render.helper_pods import (
     scanner_pod,
     scrubber_pod,
 )
+from ccf_operator.render.listing_pod import ListingPod, listing_pod
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.pod import pod
+from network_policies import Pod, default_deny, documented_policies, is_allowed
 from unit.render import orders
 from unit.render.orders import NETWORK
 
 CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL = 8080, 8081, 8082, 8083, 8443, 8444, 15008
 UNUSED = 9090
 PORTS = {CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL, UNUSED}
-
-
-@dataclass(frozen=True)
-class Pod:
-    namespace: str
-    labels: Mapping[str, str]
-    ip: str = "10.0.0.7"
 
 
 def pods_of(network: NetworkRef, **fields: Any) -> dict[Role, Pod]:
@@ -103,36 +98,16 @@ NEEDED = {
 comparers, restorers, copiers and verifiers connect to none."""
 
 
-def policy(clients: Any = None, *, peers_use_operator_interface: bool = False) -> dict[str, Any]:
+def policy(clients: Any = None, *, peers_use_operator_interface: bool = False, members: Any = None) -> dict[str, Any]:
     operator = OperatorPods(OPERATOR.namespace, OPERATOR.labels)
-    return network_policy(NETWORK, operator, clients, peers_use_operator_interface=peers_use_operator_interface)
-
-
-def selects(selector: Mapping[str, Any], worn: Mapping[str, str]) -> bool:
-    assert set(selector) <= {"matchLabels"}, "nothing else is evaluated"
-    return all(worn.get(key) == value for key, value in selector.get("matchLabels", {}).items())
-
-
-def is_peer(peer: Mapping[str, Any], source: Pod, home: str) -> bool:
-    """Both selectors must hold; without one for namespaces, the policy's own is meant."""
-    if (block := peer.get("ipBlock")) is not None:
-        inside = [ip_address(source.ip) in ip_network(cidr) for cidr in (block["cidr"], *block.get("except", ()))]
-        return inside[0] and not any(inside[1:])
-    namespace = {"kubernetes.io/metadata.name": source.namespace}
-    within = selects(peer["namespaceSelector"], namespace) if "namespaceSelector" in peer else source.namespace == home
-    return within and selects(peer.get("podSelector", {}), source.labels)
+    return network_policy(
+        NETWORK, operator, clients, peers_use_operator_interface=peers_use_operator_interface, members=members
+    )
 
 
 def reached(made: Mapping[str, Any], source: Pod, target: Pod) -> set[int]:
-    """Which of PORTS, by TCP. A pod that is not selected is open, and a list that is absent or empty matches all."""
-    home, spec = made["metadata"]["namespace"], made["spec"]
-    if target.namespace != home or not selects(spec["podSelector"], target.labels):
-        return PORTS
-    ports = set[int]()
-    for rule in spec["ingress"]:
-        if not rule.get("from") or any(is_peer(peer, source, home) for peer in rule["from"]):
-            ports |= {it["port"] for it in rule["ports"] if it["protocol"] == "TCP"} if rule.get("ports") else PORTS
-    return ports
+    """Return which of PORTS a source reaches by TCP."""
+    return {port for port in PORTS if is_allowed([made], source, target, port)}
 
 
 def open_to(made: Mapping[str, Any], source: Pod) -> set[int]:
@@ -156,6 +131,14 @@ def test_what_is_needed_gets_through_whoever_the_clients_are(purpose: str) -> No
 @pytest.mark.parametrize("role", Role)
 def test_pods_of_the_network_do_not_reach_what_is_the_operators(role: Role) -> None:
     assert open_to(policy([]), OWN[role]) == {CLIENT, NODE, JOIN, HISTORY, TUNNEL}
+
+
+@pytest.mark.parametrize("clients", [TELLERS, []])
+def test_members_are_admitted_in_addition_to_the_clients(clients: Any) -> None:
+    made, stranger = policy(clients, members=[{"ipBlock": {"cidr": "192.0.2.0/24"}}]), Pod("", {}, "198.51.100.1")
+    assert open_to(made, Pod("", {}, "192.0.2.1")) == {CLIENT, TUNNEL}
+    assert open_to(made, TELLER) == open_to(policy(clients), TELLER)
+    assert open_to(made, stranger) == open_to(policy(clients, members=[]), stranger) == set()
 
 
 def test_the_operator_reaches_what_is_its_own() -> None:
@@ -187,3 +170,26 @@ def test_nodes_of_an_earlier_operator_are_asked_for_snapshots_where_they_have_th
 
     for role in (*NODES, Role.BACKFILL, Role.SCRUBBER):
         assert open_to(made, OWN[role]) == open_to(policy([]), OWN[role]) | {OPERATOR_INTERFACE}
+
+
+STRICT = [default_deny("money"), policy([]), *documented_policies("money")]
+DNS = Pod("kube-system", {"k8s-app": "kube-dns"})
+INTERNET = Pod("", {}, "192.0.2.1")
+
+
+@pytest.mark.parametrize("purpose", NEEDED)
+def test_the_documented_egress_allows_every_connection_under_default_deny(purpose: str) -> None:
+    sources, port, targets = NEEDED[purpose]
+    assert all(is_allowed(STRICT, source, OWN[target], port) for source in sources for target in targets)
+    assert not any(is_allowed(STRICT[:2], one, OWN[targets[0]], port) for one in sources if one is not OPERATOR)
+
+
+def test_the_documented_egress_allows_dns_for_all_pods_and_object_storage_only_for_backups() -> None:
+    bucket = BackupLocation.model_validate({"s3": {"bucket": "backups", "credentialsSecretRef": {"name": "keys"}}})
+    listing = Pod("money", listing_pod(bucket, ListingPod("list", "stage", 1000))["metadata"]["labels"])
+    pods = {**OWN, "listing": listing}
+
+    assert all(is_allowed(STRICT, one, DNS, 53, protocol) for one in pods.values() for protocol in ("UDP", "TCP"))
+    with_storage = {role for role, one in pods.items() if is_allowed(STRICT, one, INTERNET, 443)}
+    assert with_storage == {Role.COPIER, Role.VERIFIER, Role.RESTORER, "listing"}
+    assert not is_allowed(STRICT, OWN[Role.NODE], replace(TELLER, namespace="elsewhere"), CLIENT)

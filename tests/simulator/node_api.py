@@ -241,15 +241,14 @@ def _quote(node_id: str, info: Mapping[str, Any]) -> dict[str, Any]:
     return {
         "endorsements": info.get("endorsements", ""),
         "format": info["format"],
-        "mrenclave": "",
         "node_id": node_id,
         "raw": info["quote"],
-        "measurement": quote.claims(info)["measurement"],
+        "measurement": quote.claims(info)["measurement"].encode().hex(),
     }
 
 
 def _quotes(call: Call) -> Response:
-    rows = nodes_table.rows(call.tx)
+    rows = {node_id: row for node_id, row in nodes_table.rows(call.tx).items() if row["status"] == "Trusted"}
     return call.answer({"quotes": [_quote(node_id, row["quote_info"]) for node_id, row in rows.items()]})
 
 
@@ -266,7 +265,10 @@ def _receipt(call: Call) -> Response:
         found = receipts.receipt(call.node.store, call.node.ledger, txid.seqno)
     except LookupError as error:
         raise Refused(404, "ResourceNotFound", f"Transaction {txid} has no receipt of a node.") from error
-    return _not_available(txid) if found is None else Response.json(found)
+    if found is None:
+        return _not_available(txid)
+    del found["is_signature_transaction"]  # only the receipt in a snapshot has this field
+    return Response.json(found)
 
 
 def _cose_receipt(call: Call) -> Response:
@@ -274,7 +276,10 @@ def _cose_receipt(call: Call) -> Response:
     if not _has_chain_of_secrets(call):
         return _not_available(txid)
     _insist_on_identity(call, txid)
-    found = receipts.cose_receipt(call.node.store, call.node.ledger, txid.seqno)
+    try:
+        found = receipts.cose_receipt(call.node.store, call.node.ledger, txid.seqno)
+    except LookupError as error:
+        raise Refused(404, "ResourceNotFound", f"Transaction {txid} has no COSE receipt.") from error
     return _not_available(txid) if found is None else Response(200, found, {"content-type": "application/cose"})
 
 
@@ -285,6 +290,9 @@ def _committed_transaction(call: Call) -> TxID:
         raise Refused(404, "TransactionInvalid", f"Transaction {txid} is invalid.")
     if status != "Committed":
         raise Refused(404, "TransactionPendingOrUnknown", f"Transaction {txid} is not available.")
+    service = read_json(call.tx, SERVICE_INFO)
+    if service["status"] != "Open" and txid.view < TxID.parse(service["current_service_create_txid"]).view:
+        raise Refused(404, "TransactionInvalid", f"Transaction {txid} is unavailable until the recovery is complete.")
     return txid
 
 
@@ -297,7 +305,7 @@ def _insist_on_identity(call: Call, txid: TxID) -> None:
 
 def _not_available(txid: TxID) -> Response:
     message = f"Historical transaction {txid} is not currently available."
-    return Response.error(202, "TransactionNotReplicated", message).with_header("retry-after", "3")
+    return Response(202, message.encode(), {"content-type": "text/plain", "retry-after": "3"})
 
 
 def _has_chain_of_secrets(call: Call) -> bool:

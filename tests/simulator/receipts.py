@@ -17,7 +17,7 @@ from simulator import root_signature
 from simulator.kv import Store
 from simulator.ledger import LedgerDirectory, LedgerError
 from simulator.ledger_crypto import commit_evidence
-from simulator.ledger_format import NO_CLAIMS, SINGLETON_KEY, PublicDomain, decode_entry, decode_public_domain
+from simulator.ledger_format import SINGLETON_KEY, PublicDomain, decode_entry, decode_public_domain
 from simulator.merkle import COSE_SIGNATURES, SIGNATURES, ProofStep
 from simulator.root_signature import Signed
 
@@ -106,9 +106,11 @@ def receipt(store: Store, ledger: LedgerDirectory, seqno: int) -> dict[str, Any]
     signature = _signature(proven.signature)
     if signature is None:
         raise LookupError(f"no node has signed {seqno}")
-    components = {"commit_evidence": proven.evidence, "write_set_digest": proven.write_set.hex()}
-    if proven.claims != NO_CLAIMS:
-        components["claims_digest"] = proven.claims.hex()
+    components = {
+        "claims_digest": proven.claims.hex(),
+        "commit_evidence": proven.evidence,
+        "write_set_digest": proven.write_set.hex(),
+    }
     return {
         **_signed(signature),
         "is_signature_transaction": False,
@@ -118,8 +120,10 @@ def receipt(store: Store, ledger: LedgerDirectory, seqno: int) -> dict[str, Any]
 
 
 def cose_receipt(store: Store, ledger: LedgerDirectory, seqno: int) -> bytes | None:
-    """The same by the service, in COSE; None also of signatures."""
+    """Return the receipt in COSE, or None if the node lacks the history. Raises LookupError for a signature."""
     try:
+        if _is_signature(_domain_at(ledger, seqno)):
+            raise LookupError(f"{seqno} is a signature")
         proven = _proven(store, ledger, seqno)
     except LedgerError:
         return None

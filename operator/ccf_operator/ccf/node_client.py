@@ -12,6 +12,7 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from ccf_operator.api.node_status import NodePlatform
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.connection_failures import connection_failure, timed_out
 from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
@@ -22,6 +23,7 @@ from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 
 _SUCCESS = (200, 204)
+_OWN_REPORT = "/node/quotes/self"
 
 
 class RemoveRefused(RequestFailed):
@@ -40,12 +42,13 @@ async def ask(
     timeout: float = 2.0,  # noqa: ASYNC109 — partial results are kept after a timeout
     so_far: Callable[[NodeAnswers], None] = lambda _answers: None,
     pool: ConnectionPool = NO_REUSE,
+    with_platform: bool = False,
 ) -> NodeAnswers:
     """Poll the Node-endorsed interface at host:port once, within `timeout` seconds.
 
     If `expected_node_id` is None, trust the peer on first use and report its ID. `so_far` is called with the partial
     result after each response. A faulty node never causes an exception. Fields that could not be read are None or
-    empty, and `problem` gives the reason.
+    empty, and `problem` gives the reason. `with_platform` also requests the node's attestation report.
     """
     identity = PeerIdentity(expected_node_id)
     found: dict[str, Any] = {}
@@ -63,6 +66,9 @@ async def ask(
                     unusable += filter(None, [reading.unusable])
                     if not _reports_wrong_id(found, identity):
                         so_far(_answers(identity, found, problems, unusable))
+                if with_platform and "state" in found and found["state"].state in IN_A_SERVICE:
+                    path = _OWN_REPORT
+                    found["platform"] = await _platform(connection)
     except UnexpectedNodeId as error:
         impostor = True
         problems.append(str(error))
@@ -81,6 +87,19 @@ async def ask(
         found.clear()
     answers = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
     return replace(answers, reached=False, impostor=True, certificate_expires_at=None) if impostor else answers
+
+
+async def _platform(connection: NodeConnection) -> NodePlatform | None:
+    """Return the platform in the node's report, or None if it has no readable report.
+
+    That is not a problem of the poll. A node reads the report from its own row in the service's table of nodes, which a
+    joiner receives only as it catches up.
+    """
+    try:
+        answer = await connection.get(_OWN_REPORT)
+        return response_parsing.parse_platform(answer.json()) if answer.status == 200 else None
+    except response_parsing.Unreadable:
+        return None
 
 
 def _reports_wrong_id(found: Mapping[str, Any], identity: PeerIdentity) -> bool:

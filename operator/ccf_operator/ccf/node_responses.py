@@ -13,7 +13,7 @@ from typing import Annotated
 
 from pydantic import Field, StrictInt, ValidateAs
 
-from ccf_operator.api.node_status import Command, UnresponsiveCause
+from ccf_operator.api.node_status import Command, NodePlatform, UnresponsiveCause
 from ccf_operator.ccf.answer_fields import (
     Count,
     Flag,
@@ -157,6 +157,8 @@ class NodeAnswers:
     previous_identity_key: str | None = None
     removable: frozenset[str] = frozenset()
     version: str | None = None
+    platform: NodePlatform | None = None
+    """The platform in the node's attestation report. A poll reads it only on request."""
     silence: ConnectionFailure | None = None
     awaited: bool = False
     store_not_ready: bool = False

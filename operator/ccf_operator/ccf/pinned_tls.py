@@ -19,6 +19,7 @@ from typing import Protocol, cast
 import httpcore
 import httpx
 
+from ccf_operator.ccf.dialing import PersistentBackend
 from ccf_operator.model.identity import BadCertificate, der_expires_at, endorsed_by, node_id
 
 
@@ -123,6 +124,21 @@ class ProvenTransport(httpx.AsyncBaseTransport):
         await self._pool.aclose()
 
 
+async def open_proven(url: httpx.URL, identity: Admission) -> httpcore.AsyncNetworkStream:
+    """Return a TLS stream to a peer that `identity` admits. Raises its errors and httpcore's.
+
+    The caller limits the time.
+    """
+    host, context = url.raw_host.decode(), handshake_only()
+    context.set_alpn_protocols(["http/1.1"])
+    plain = await _CheckingBackend(identity).connect_tcp(host, url.port or 443)
+    try:
+        return await plain.start_tls(context, host)
+    except BaseException:
+        await plain.aclose()
+        raise
+
+
 class _Body(httpx.AsyncByteStream):
     def __init__(self, answer: httpcore.Response) -> None:
         self._answer = answer
@@ -137,7 +153,7 @@ class _Body(httpx.AsyncByteStream):
 class _CheckingBackend(httpcore.AsyncNetworkBackend):
     def __init__(self, identity: Admission) -> None:
         self._identity = identity
-        self._real = httpcore.AnyIOBackend()
+        self._real = PersistentBackend()
 
     async def connect_tcp(
         self,

@@ -14,6 +14,7 @@ from typing import Annotated, Any, TypeVar, cast
 from pydantic import TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
 
+from ccf_operator.api.node_status import NodePlatform
 from ccf_operator.ccf.answer_fields import PublicKey, TransactionID, Word, key
 from ccf_operator.ccf.node_responses import ConsensusDetails, NetworkInfo, NodeRow, NodeState
 from ccf_operator.model.txid import TxID
@@ -22,6 +23,9 @@ T = TypeVar("T")
 
 _EXPECTED = {"string_type": "str", "int_type": "int", "bool_type": "bool", "dict_type": "dict", "tuple_type": "list"}
 """The expected type, by pydantic's error type."""
+
+_PLATFORMS = {"Insecure_Virtual": NodePlatform.VIRTUAL, "AMD_SEV_SNP_v1": NodePlatform.SEV_SNP}
+"""The platforms, by the `format` of an attestation report."""
 
 
 class Unreadable(ValueError):
@@ -102,6 +106,11 @@ class _Version:
 
 
 @dataclass
+class _ReportFormat:
+    format: str
+
+
+@dataclass
 class _PreviousIdentity:
     previous_service_identity: str
     public_key: Annotated[PublicKey, key("previous_service_identity")]
@@ -150,6 +159,11 @@ def parse_removable(body: object) -> frozenset[str]:
 def parse_version(body: object) -> str:
     """Parse the response to `GET /node/version`."""
     return parse(_Version, body).ccf_version
+
+
+def parse_platform(body: object) -> NodePlatform:
+    """Return the platform that the response to `GET /node/quotes/self` names. The report itself is not read."""
+    return _PLATFORMS.get(parse(_ReportFormat, body).format, NodePlatform.OTHER)
 
 
 def parse_previous_identity(body: object) -> tuple[str, str]:

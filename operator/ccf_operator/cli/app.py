@@ -23,6 +23,7 @@ _CLUSTER_FLAGS = ("--namespace", "-n", "--context", "--kubeconfig")
 GROUPS = {
     "Observe": {
         "status": LazyCommand("status:status", "Show the state of a network and what to do next."),
+        "check": LazyCommand("check:check", "Check whether a recovery would work in this cluster."),
         "logs": LazyCommand("report:logs", "Print the logs of a network's nodes."),
         "cert": LazyCommand("identity:cert", "Print the service certificate (PEM) that clients trust."),
         "certificates": LazyCommand("certificates:certificates", "Show when certificates expire and who renews them."),
@@ -37,6 +38,7 @@ GROUPS = {
     },
     "Govern": {
         "members": LazyCommand("members:members", "List the members and check that they can recover."),
+        "attestation": LazyCommand("attestation:attestation", "Verify the attestation reports of the nodes."),
         "ack": LazyCommand("members:ack", "Acknowledge the service state to become an active member."),
         "open": LazyCommand("members:open_", "Vote to open a new or recovered service."),
         "proposals": LazyCommand("members:proposals", "List open proposals with their actions and votes."),
@@ -47,11 +49,12 @@ GROUPS = {
         "renew": LazyCommand("members:renew", "Vote to renew the service and node certificates."),
         "prepare": LazyCommand("external:prepare", "Prepare a message for signing with an HSM or a key vault."),
         "finish": LazyCommand("external:finish", "Send a prepared message with its signature."),
+        "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
         "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
     },
     "Back up": {
         "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
-        "backups": LazyCommand("backups:backups", "List the backups in the namespace."),
+        "backups": LazyCommand("backups:backups", "List the backups in the namespace or at a storage location."),
         "verify-backup": LazyCommand("backups:verify_backup", "Verify that a backup is still intact."),
         "restore": LazyCommand("backups:restore", "Create a network from a backup."),
     },

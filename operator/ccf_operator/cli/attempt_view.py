@@ -24,6 +24,7 @@ from ccf_operator.cli.formatting import clock, mebibytes, shorten, since, span
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Rows, Steps, marked, titled
 from ccf_operator.cli.status_text import paragraphs
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
 
 
 def attempt_section(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
@@ -36,6 +37,7 @@ def attempt_section(network: Network, attempt: Attempt, now: datetime) -> Render
         parts = [Text.assemble((attempt.phase.value, style), f"  {attempt.reason}"), *paragraphs(attempt.message)]
     if attempt.start is not None:
         parts.append(Text(f"Started by {describe_decision(attempt.start)}"))
+    parts += map(Text, describe_backups(restored_backups(status)))
     parts.append(_candidates(network.name, attempt, now))
     parts.append(timeline_line(attempt.timeline))
     if attempt.base_high_water_mark:

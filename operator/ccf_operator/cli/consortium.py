@@ -37,9 +37,9 @@ class ConsortiumMember:
         }
 
 
-async def members(kubectl: Kubectl, session: Session) -> list[ConsortiumMember]:
+async def members(session: Session) -> list[ConsortiumMember]:
     """Return the service's members. Names come from the network's spec, or else from the certificates."""
-    names = await names_in_spec(kubectl, session.network)
+    names = await session.access.member_names()
     return sorted(
         (
             ConsortiumMember(

@@ -18,6 +18,7 @@ class Exit(IntEnum):
     REFUSED = 7
     NOT_NOW = 8
     DECLINED = 9
+    CHECK_FAILED = 10
 
 
 MEANINGS = {
@@ -31,6 +32,7 @@ MEANINGS = {
     Exit.REFUSED: "CCF or the operator refused the request, or the operator has not processed the decision yet.",
     Exit.NOT_NOW: "The command does not apply in the network's current phase.",
     Exit.DECLINED: "You declined the confirmation prompt, or there is no terminal to show it.",
+    Exit.CHECK_FAILED: "The `check` command found at least one failure.",
 }
 
 

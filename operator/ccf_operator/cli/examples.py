@@ -9,6 +9,8 @@ from typing import Any
 
 _CERT = "--cert alice_cert.pem"
 _KEYS = f"{_CERT} --key alice_privk.pem"
+_URL = "--url https://bank.example.com:8080"
+_KNOWN = "--known-service service_cert.pem"
 
 EXAMPLES: dict[str, dict[str, str]] = {
     "": {
@@ -19,8 +21,16 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Show the network named bank": "status bank",
         "Watch a network in another namespace": "status bank -n prod --watch",
     },
+    "check": {
+        "Check the network named bank": "check bank",
+        "Check a manifest before you apply it": "check -f bank.yaml",
+        "Check all networks in a namespace from a script": "check -n prod -o json",
+    },
     "logs": {"Stream the logs of all nodes": "logs bank --follow"},
-    "cert": {"Save the service certificate for clients": "cert bank > service_cert.pem"},
+    "cert": {
+        "Save the service certificate for clients": "cert bank > service_cert.pem",
+        "Get it without cluster access": f"cert {_URL} > service_cert.pem",
+    },
     "certificates": {"Check when the certificates expire": "certificates bank"},
     "report": {"Write an archive for a bug report": "report bank --out bank-report.tar.gz"},
     "version": {"Compare the plugin with the operator": "version", "Show only the plugin": "version --client"},
@@ -42,21 +52,41 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Show the newest attempt": "timeline bank",
         "Save attempt 2 as an image": "timeline bank 2 -o svg > recovery.svg",
     },
-    "submit-share": {"Decrypt and submit your share": f"submit-share bank {_KEYS} --enc-key alice_enc_privk.pem"},
+    "submit-share": {
+        "Decrypt and submit your share": f"submit-share bank {_KEYS} --enc-key alice_enc_privk.pem",
+        "Submit it without cluster access": f"submit-share {_URL} {_KNOWN} {_KEYS} --enc-key alice_enc_privk.pem",
+    },
     "share": {"Download your share to decrypt it in an HSM": f"share bank {_CERT} --out share.enc"},
     "members": {"List the members and their recovery roles": "members bank"},
+    "attestation": {
+        "Show what each node's report contains": "attestation bank",
+        "Check the nodes against your own policy": "attestation bank --policy policy.yaml",
+    },
     "ack": {"Become an active member": f"ack bank {_KEYS}"},
     "open": {
         "Open a new service": f"open bank {_KEYS}",
         "Accept a recovered service only if it matches your certificate": (
             f"open bank {_KEYS} --known-service service_cert.pem"
         ),
+        "Accept it without cluster access": f"open {_URL} {_KNOWN} {_KEYS}",
+        "Accept a data loss that your member agent refused": (
+            f"open {_URL} --witness state.json --accept-failed-check NoRollback {_KEYS}"
+        ),
     },
-    "proposals": {"List the proposals that need votes": "proposals bank"},
+    "proposals": {
+        "List the proposals that need votes": "proposals bank",
+        "List them without cluster access": f"proposals {_URL}",
+    },
     "propose": {"Propose the actions in a file": f"propose bank proposal.json {_KEYS}"},
-    "vote": {"Vote for the proposal whose ID starts with 3f2a91c0": f"vote bank 3f2a91c0 yes {_KEYS}"},
+    "vote": {
+        "Vote for the proposal whose ID starts with 3f2a91c0": f"vote bank 3f2a91c0 yes {_KEYS}",
+        "Vote without cluster access": f"vote 3f2a91c0 yes {_URL} {_KNOWN} {_KEYS}",
+    },
     "withdraw": {"Withdraw a proposal that you submitted": f"withdraw bank 3f2a91c0 {_KEYS}"},
-    "trust": {"Approve the replacement of a failed node": f"trust bank {_KEYS}"},
+    "trust": {
+        "Approve the replacement of a failed node": f"trust bank {_KEYS}",
+        "Approve it without cluster access": f"trust {_URL} {_KNOWN} --trust-node $NEW --remove-node $OLD {_KEYS}",
+    },
     "renew": {"Renew the certificates for 90 days": f"renew bank --days 90 {_KEYS}"},
     "prepare": {"Write the files open and open.tbs": f"prepare open bank {_CERT} --out open"},
     "prepare ack": {"Write the files ack and ack.tbs": f"prepare ack bank {_CERT} --out ack"},
@@ -69,7 +99,15 @@ EXAMPLES: dict[str, dict[str, str]] = {
     "prepare submit-share": {
         "Prepare a share that your HSM decrypted": f"prepare submit-share bank --share share.bin {_CERT} --out submit"
     },
-    "finish": {"Send the message in the file open after you signed open.tbs": "finish bank open --signature open.sig"},
+    "finish": {
+        "Send the message in the file open after you signed open.tbs": "finish bank open --signature open.sig",
+        "Send it without cluster access": f"finish open --signature open.sig {_URL} {_KNOWN}",
+    },
+    "policy": {"Print the generator's input for the network named bank": "policy template bank"},
+    "policy template": {
+        "Save the generator's input before you create the network": "policy template -f bank.yaml > pod.yaml",
+        "Print it for an existing network": "policy template bank",
+    },
     "constitution": {"Test a constitution that is in one file": "constitution check constitution.js"},
     "constitution check": {
         "Test against the CCF version that a network runs": (
@@ -78,9 +116,17 @@ EXAMPLES: dict[str, dict[str, str]] = {
     },
     "backup": {
         "Back up to an S3 bucket": "backup bank --to s3://backups/bank --secret s3-credentials",
+        "Back up to Azure Blob Storage with workload identity": (
+            "backup bank --to az://backups/bank --storage-account myaccount --service-account backup"
+        ),
+        "Back up to Google Cloud Storage": "backup bank --to gs://backups/bank --secret gcs-credentials",
         "Back up to a PVC": "backup bank --to pvc://backups/bank",
     },
-    "backups": {"List the backups in the namespace prod": "backups -n prod"},
+    "backups": {
+        "List the backups in the namespace prod": "backups -n prod",
+        "List the backups in a bucket": "backups --from s3://backups/prod/bank --secret s3-credentials",
+        "Find the prefixes in a bucket, without a cluster": "backups --from s3://backups --credentials-from-env",
+    },
     "verify-backup": {"Check a stored backup for corruption": "verify-backup bank-x7k2p"},
     "restore": {
         "Create a network from the newest backup in a bucket": (
@@ -94,6 +140,10 @@ EXAMPLES: dict[str, dict[str, str]] = {
     "rollout abort": {
         "Roll back": "rollout abort bank",
         "Print the change to commit to Git": "rollout abort bank --dry-run",
+    },
+    "rollout rebalance": {
+        "Spread the nodes again after a zone has returned": "rollout rebalance bank",
+        "Print the change to commit to Git": "rollout rebalance bank --dry-run",
     },
     "replace": {"Replace a node that misbehaves": "replace bank bank-0f1e2-1"},
 }

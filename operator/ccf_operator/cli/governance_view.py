@@ -18,11 +18,8 @@ from ccf_operator.cli import consortium, proposal_messages
 from ccf_operator.cli.consortium import ConsortiumMember
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.output import marked, titled
-from ccf_operator.cli.proposal_check import proposal_problem
 from ccf_operator.cli.proposal_messages import Proposed
-from ccf_operator.cli.service import Expected
 from ccf_operator.cli.session import Session
 from ccf_operator.model.plurals import counted
 
@@ -65,40 +62,36 @@ class Governance:
     problem: str = ""
 
 
-async def read_governance(kubectl: Kubectl, session: Session, *states: str) -> Governance:
+async def read_governance(session: Session, *states: str) -> Governance:
     """Read the members and the proposals in the given states, or in any state if none is given.
 
     Raises Failure if the node cannot be queried.
     """
     people, (_, threshold), proposals = await asyncio.gather(
-        consortium.members(kubectl, session),
+        consortium.members(session),
         session.read("/gov/service/info", parse_service_info),
         proposal_messages.proposals(session),
     )
     wanted = [one for one in proposals if not states or one.state in states]
     voted = await asyncio.gather(*(consortium.voters(session, one.proposal_id, people) for one in wanted))
     ballots = tuple(Ballots(one, tuple(ids)) for one, ids in zip(wanted, voted, strict=True))
-    written = session.network.status.governance
-    shares = written.shares if written is not None and written.service == session.expected.key else None
-    return Governance(tuple(people), threshold, ballots, shares)
+    return Governance(tuple(people), threshold, ballots, session.access.reported_shares(session.expected.key))
 
 
-async def read_ballots(kubectl: Kubectl, session: Session) -> Governance:
+async def read_ballots(session: Session) -> Governance:
     """Read the members and the open proposals. A Failure is returned in `problem` instead of being raised."""
     try:
-        return await read_governance(kubectl, session, VotingState.OPEN)
+        return await read_governance(session, VotingState.OPEN)
     except Failure as failure:
         return Governance(problem=failure.why)
 
 
-def proposal_section(
-    ballots: Ballots, people: Sequence[ConsortiumMember], nodes: dict[str, str], expected: Expected
-) -> RenderableType:
+def proposal_section(ballots: Ballots, people: Sequence[ConsortiumMember], session: Session) -> RenderableType:
     """Render one proposal with its actions, its proposer and its votes."""
     one = ballots.proposal
-    known = {person.member_id: person.name for person in people} | nodes
+    known = {person.member_id: person.name for person in people} | dict(session.access.node_names)
     lines: list[RenderableType] = [marked("-", line) for line in describe_actions(one.actions, known)]
-    if problem := proposal_problem(one.actions, expected, nodes):
+    if problem := session.access.proposal_problem(one.actions, session.expected):
         lines.append(marked("✗", Text(problem, style="bad"), "bad"))
     state = [
         f"Proposed by {known.get(one.proposer, one.proposer[:8])}",

@@ -2,29 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
-
 from ccf_operator.ccf.governance.gov_api import Member
-from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, refusing_bad_input
+from ccf_operator.member.credentials import SHARE_SIZE, is_share, read_certificate, read_encryption_key
+from ccf_operator.member.credentials import Certificate as Certificate
 from ccf_operator.model import user_keys
 
-SHARE_SIZE = 44
-"""The size of a decrypted recovery share in bytes: an index and ten values, each a 32-bit little-endian number."""
 _SMALLEST_ENCRYPTED_SHARE = 256
-
-
-@dataclass(frozen=True)
-class Certificate:
-    """Holds a member's certificate, with the member ID and public key that derive from it."""
-
-    pem: str
-    member_id: str
-    key: ec.EllipticCurvePublicKey
 
 
 def read_share(file: Path) -> bytes:
@@ -34,7 +21,7 @@ def read_share(file: Path) -> bytes:
     the shares of all members.
     """
     raw, name = read_bytes(file, "the decrypted share"), name_of(file)
-    if (share := decode_binary(raw, name, _is_share)) is not None:
+    if (share := decode_binary(raw, name, is_share)) is not None:
         return share
     if not raw.strip():
         cause = "is empty"
@@ -44,11 +31,6 @@ def read_share(file: Path) -> bytes:
         cause = f"does not contain a recovery share of {SHARE_SIZE} bytes as binary data, base64 or hex"
     fix = "Decrypt the share into a file, and do not edit that file. For the steps, run: kubectl ccf share --help"
     raise Failure(Exit.USAGE, f"{name} {cause}", fix)
-
-
-def _is_share(value: bytes) -> bool:
-    # A share starts with its index, which is at most the number of recovery members. Its upper two bytes are zero.
-    return len(value) == SHARE_SIZE and value[2:4] == b"\0\0"
 
 
 def load_certificate(file: Path) -> Certificate:
@@ -62,10 +44,7 @@ def parse_certificate(content: bytes | str, name: str) -> Certificate:
     Raises Failure if the file is invalid.
     """
     with refusing_bad_input():
-        certificate = user_keys.read_certificates(content, name)[0]
-        key = user_keys.member_key(certificate, name)
-    pem = user_keys.certificate_pem(certificate)
-    return Certificate(pem, member_id(pem), key)
+        return read_certificate(content, name)
 
 
 def load_service_certificate(file: Path) -> str:
@@ -87,9 +66,4 @@ def load_encryption_key(file: Path) -> str:
     """Return the RSA private key in a file as PEM. Raises Failure if the file is invalid."""
     content = read_bytes(file, "the encryption key")
     with refusing_bad_input():
-        keys = user_keys.read_private_keys(content, name_of(file))
-    for key in keys:
-        if isinstance(key, rsa.RSAPrivateKey):
-            return user_keys.private_key_pem(key)
-    fix = "Provide your encryption key, not your signing key"
-    raise Failure(Exit.USAGE, f"{name_of(file)} contains no RSA private key", fix)
+        return read_encryption_key(content, name_of(file))

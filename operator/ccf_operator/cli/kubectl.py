@@ -140,11 +140,42 @@ def _error_summary(stderr: bytes) -> str:
     return "; ".join(line.removeprefix("error: ") for line in lines if not _LOG_LINE.match(line))
 
 
+def _admission_advice(output: str) -> str | None:
+    """Return the fix if admission control rejected a request. RBAC permissions do not help in that case."""
+    # These modules import pydantic, which `--help` does not need.
+    from ccf_operator.api.obstacle_status import ObstacleReason as Reason
+    from ccf_operator.kube.refusal_reasons import reason_in
+
+    match reason_in(output):
+        case Reason.QUOTA_EXCEEDED:
+            return "Raise the ResourceQuota that the error names, or free resources that count against it."
+        case Reason.LIMIT_RANGE_VIOLATED:
+            return "Choose resources that the namespace's LimitRange allows, or change the LimitRange."
+        case Reason.SERVICE_ACCOUNT_MISSING | Reason.PRIORITY_CLASS_MISSING | Reason.RUNTIME_CLASS_MISSING:
+            return "Create the object that the error names, or correct its name."
+        case Reason.WEBHOOK_FAILED:
+            return "Ask your cluster administrator to repair the admission webhook that the error names."
+        case (
+            Reason.ADMISSION_DENIED
+            | Reason.POLICY_DENIED
+            | Reason.POD_SECURITY
+            | Reason.SECURITY_CONTEXT_CONSTRAINTS
+            | Reason.ADMISSION_PLUGIN_DENIED
+        ):
+            return "Correct what the admission policy rejects, or ask your cluster administrator for an exception."
+        case Reason.NAMESPACE_TERMINATING:
+            return "The namespace is being deleted. Use another one with --namespace."
+        case _:
+            return None
+
+
 def cluster_failure(error: KubectlFailed) -> Failure:
     """Convert a kubectl error into a Failure that suggests a fix."""
     output = str(error)
     if "the server doesn't have a resource type" in output or "no matches for kind" in output:
         fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
+    elif (advice := _admission_advice(output)) is not None:
+        fix = advice
     elif "Forbidden" in output or "forbidden" in output:
         fix = "Ask your cluster administrator for the RBAC permission that the error names."
     elif output.startswith("stat ") and "no such file" in output:

@@ -32,6 +32,18 @@ class LazyCommand:
 
 
 class _Command(TyperCommand):
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Supply an empty NETWORK argument if the command line has --url and one argument too few.
+
+        The parser assigns arguments from left to right, so it cannot skip an optional first argument.
+        """
+        names = [one.name for one in self.params if one.param_type_name == "argument"]
+        if names[:1] == ["name"]:
+            values, _, _ = self.make_parser(ctx).parse_args(list(args))
+            if isinstance(values.get("url"), str) and not isinstance(values.get(names[-1] or ""), str):
+                args = ["", *args]
+        return super().parse_args(ctx, args)
+
     def format_epilog(self, ctx: Any, formatter: Any) -> None:
         write_examples(ctx, formatter)
 

@@ -5,6 +5,7 @@ The commands that sign with a key file and the `prepare` commands share these bu
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
@@ -13,6 +14,8 @@ from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli import proposal_messages
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import load_encryption_key, read_share
+from ccf_operator.cli.member_checks import require_reserved_share
+from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest
@@ -68,14 +71,9 @@ def build_withdrawal(proposal_id: str) -> Build:
 async def build_trust(session: Session, member: str) -> SigningRequest | str:
     """Build a proposal that trusts pending nodes and removes terminated ones, or a message if there are none."""
     await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
-    actions = await proposal_messages.replacements(session)
-    if not actions and (rollout := session.network.status.rollout) is not None and rollout.waiting:
-        return (
-            "Nothing was signed because the rollout is not ready for the new node. Run this command again when it "
-            f"is. Rollout status: {rollout.message}"
-        )
-    if not actions:
-        return "There is nothing to sign. No pending node can join now, and no terminated node needs to be removed."
+    actions = await session.access.node_changes(session)
+    if isinstance(actions, str):
+        return actions
     return await proposal_messages.propose_or_vote(session, actions, member)
 
 
@@ -89,7 +87,7 @@ def build_renewal(days: int | None) -> Build:
     return build
 
 
-def build_share(encryption_key: Path | None, share: Path | None) -> Build:
+def build_share(encryption_key: Path | None, share: Path | None, policy: PolicyCheck = NO_POLICY) -> Build:
     """Return a builder that submits the member's recovery share. Raises Failure if the options are invalid."""
     if (encryption_key is None) == (share is None):
         raise Failure(
@@ -108,13 +106,16 @@ def build_share(encryption_key: Path | None, share: Path | None) -> Build:
         if clear is not None:
             return proposal_messages.submit_share(session, member, clear)
         assert encryption_key is not None
+        session.require_signable()  # before the share is decrypted
+        require_reserved_share(session)
+        await policy.require_trusted_nodes(session)
         return proposal_messages.submit_share(session, member, await _decrypted(session, member, encryption_key))
 
     return build
 
 
 async def _decrypted(session: Session, member: str, key: Path) -> bytes:
-    encrypted = await proposal_messages.encrypted_share(session, member)
+    encrypted = base64.b64encode(await proposal_messages.encrypted_share(session, member)).decode()
     try:
         return messages.decrypt_share(load_encryption_key(key), encrypted)
     except (ValueError, TypeError) as error:

@@ -13,6 +13,7 @@ from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, Object, cluster_fai
 from ccf_operator.cli.tolerant_reading import read_status
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.pod_address import pod_address
 
 
 @dataclass(frozen=True)
@@ -25,8 +26,7 @@ class Pod:
     machine: str | None
     running: bool
     helper_for: str | None = None
-    """The UID of the CCFNetwork that owns this pod, if the operator created the pod to read a volume. Otherwise None.
-    """
+    """The UID of the CCFNetwork that owns this pod, if the operator created it as a helper pod. Otherwise None."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Network:
     @property
     def foreign_pods(self) -> list[Pod]:
         """Return the pods that have the network's label but that the operator did not create."""
-        ours = {record.name: record.pod_uid for record in self.status.nodes}
+        ours = {record.name: record.pod_uid if record.has_own_pod else None for record in self.status.nodes}
         others = [p for p in self.pods.values() if p.name not in ours or ours[p.name] not in (None, p.uid)]
         return [p for p in others if p.helper_for != self.uid]
 
@@ -101,14 +101,15 @@ def _pod(raw: Object) -> Pod:
     return Pod(
         raw["metadata"]["name"],
         raw["metadata"]["uid"],
-        status.get("podIP"),
+        pod_address(status),
         (raw.get("spec") or {}).get("nodeName"),
-        status.get("phase") == "Running",
+        status.get("phase") == "Running" and labels.STAGING not in (raw["metadata"].get("labels") or {}),
         _helped_network(raw["metadata"]),
     )
 
 
 def _helped_network(metadata: Object) -> str | None:
-    role = (metadata.get("labels") or {}).get(labels.ROLE)
+    found = metadata.get("labels") or {}
+    is_helper = found.get(labels.ROLE) in labels.READERS or labels.STAGING in found
     owner = next((one for one in metadata.get("ownerReferences") or [] if one.get("controller")), None)
-    return str(owner["uid"]) if owner is not None and role in labels.READERS else None
+    return str(owner["uid"]) if owner is not None and is_helper else None

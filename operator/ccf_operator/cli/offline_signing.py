@@ -6,7 +6,6 @@ import base64
 from dataclasses import dataclass
 from pathlib import Path
 
-from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from pydantic import BaseModel, PositiveInt, ValidationError
 
 from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, to_raw_signature, to_sign
@@ -15,6 +14,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import Certificate, parse_certificate
 from ccf_operator.cli.signing import Then
 from ccf_operator.cli.user_files import decode_binary, name_of, read_bytes, read_text
+from ccf_operator.member.credentials import is_signature
 from ccf_operator.model import limits
 from ccf_operator.model.stored_formats import PREPARED_MESSAGE, NewerFormat
 
@@ -31,11 +31,17 @@ class _Stored(BaseModel):
     created_at: int
     proposal_id: str | None
     then: Then
+    requires_policy: bool = False
+    service_key: str | None = None
 
 
 @dataclass(frozen=True)
 class UnsignedMessage:
-    """Holds a message that is waiting for its signature. `node` is the pod to send it to, or None for any pod."""
+    """Holds a message that is waiting for its signature. `node` is the pod to send it to, or None for any pod.
+
+    `requires_policy` is set if the member prepared the message with an attestation policy. A message that was prepared
+    with --url has the `service_key` for which it is meant, and `network` holds the URL unless the member gave a name.
+    """
 
     network: str
     node: str | None
@@ -43,6 +49,8 @@ class UnsignedMessage:
     title: str
     request: Request
     then: Then
+    requires_policy: bool = False
+    service_key: str | None = None
 
     @property
     def message(self) -> ToSign:
@@ -79,9 +87,11 @@ class UnsignedMessage:
             created_at=self.request.created_at,
             proposal_id=self.request.proposal_id,
             then=self.then,
+            requires_policy=self.requires_policy,
+            service_key=self.service_key,
         )
         to_be_signed = tbs_path(file)
-        write_new(file, (stored.model_dump_json(indent=1) + "\n").encode())
+        write_new(file, (stored.model_dump_json(indent=1, exclude_defaults=True) + "\n").encode())
         try:
             write_new(to_be_signed, self.message.sig_structure)
         except Failure:
@@ -113,8 +123,6 @@ _SIGNATURE_FORMATS = (
     "Provide the signer's unmodified output. The signature can be DER or r and s concatenated. It can be binary, "
     "base64, hex, or the 'value' field of a JSON object."
 )
-_RAW_SIGNATURE_SIZES = (64, 96, 132)
-"""These are the combined sizes of r and s in bytes for P-256, P-384 and P-521."""
 
 
 def load(file: Path) -> UnsignedMessage:
@@ -135,7 +143,16 @@ def load(file: Path) -> UnsignedMessage:
         ) from error
     request = Request(stored.path, stored.type, payload, stored.created_at, stored.proposal_id)
     certificate = parse_certificate(stored.certificate, str(file))
-    return UnsignedMessage(stored.network, stored.node, certificate, stored.title, request, stored.then)
+    return UnsignedMessage(
+        stored.network,
+        stored.node,
+        certificate,
+        stored.title,
+        request,
+        stored.then,
+        stored.requires_policy,
+        stored.service_key,
+    )
 
 
 def read_signature(file: Path) -> bytes:
@@ -143,18 +160,10 @@ def read_signature(file: Path) -> bytes:
 
     Raises Failure if the file cannot be read or contains no signature.
     """
-    signature = decode_binary(read_bytes(file, "the signature"), name_of(file), _is_signature)
+    signature = decode_binary(read_bytes(file, "the signature"), name_of(file), is_signature)
     if signature is None:
         raise Failure(Exit.USAGE, f"{name_of(file)} does not contain an ECDSA signature", _SIGNATURE_FORMATS)
     return signature
-
-
-def _is_signature(value: bytes) -> bool:
-    try:
-        decode_dss_signature(value)
-    except ValueError:
-        return len(value) in _RAW_SIGNATURE_SIZES
-    return True
 
 
 def write_new(file: Path, content: bytes) -> None:

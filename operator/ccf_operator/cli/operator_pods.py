@@ -37,6 +37,17 @@ class OperatorPod:
     name: str
     image: str
     chart_version: str | None
+    ready: bool = False
+    namespaces: tuple[str, ...] = ()
+    """The namespaces that it watches. Empty means all."""
+    shard: str = ""
+    """Its shard as `INDEX/COUNT`, or empty if it manages all networks."""
+    service_account: str = "default"
+
+    @property
+    def user(self) -> str:
+        """The name by which the API server knows the pod."""
+        return f"system:serviceaccount:{self.namespace}:{self.service_account}"
 
     @property
     def version(self) -> str | None:
@@ -78,6 +89,15 @@ def _parse(pod: Object) -> OperatorPod:
     metadata, containers = pod["metadata"], pod["spec"]["containers"]
     # A service mesh can put its own container first.
     container = next((one for one in containers if one["name"] == "operator"), containers[0])
+    env = {one["name"]: one.get("value", "") for one in container.get("env") or ()}
+    conditions = pod["status"].get("conditions") or ()
     return OperatorPod(
-        metadata["namespace"], metadata["name"], container["image"], metadata["labels"].get(_CHART_VERSION)
+        metadata["namespace"],
+        metadata["name"],
+        container["image"],
+        metadata["labels"].get(_CHART_VERSION),
+        ready=any(one["type"] == "Ready" and one["status"] == "True" for one in conditions),
+        namespaces=tuple(env.get("CCF_OPERATOR_WATCH_NAMESPACES", "").replace(",", " ").split()),
+        shard=env.get("CCF_OPERATOR_SHARD", "").strip(),
+        service_account=pod["spec"].get("serviceAccountName") or "default",
     )

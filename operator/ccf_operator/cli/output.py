@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import json
+import math
 import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Any
 
 import yaml
 from rich.cells import cell_len
 from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
+from rich.control import Control
 from rich.measure import Measurement
 from rich.padding import Padding
 from rich.segment import Segment
+from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
@@ -98,7 +103,7 @@ def titled(title: str, *parts: RenderableType) -> RenderableType:
     return Group(Text(title, style="title"), *inside)
 
 
-def labelled_values(pairs: list[tuple[str, RenderableType]]) -> RenderableType:
+def labelled_values(pairs: Sequence[tuple[str, RenderableType]]) -> RenderableType:
     """Render labels and values in two columns."""
     grid = Table.grid(padding=(0, 2))
     grid.add_column(style="dim", no_wrap=True)
@@ -184,18 +189,29 @@ def print_sections(console: Console, *parts: RenderableType) -> None:
 
 @dataclass(frozen=True)
 class Fitted:
-    """Renders as many lines as fit on the screen. If lines are hidden, the last line reports how many."""
+    """Renders as many lines as fit on the screen. If lines are hidden, the last line reports how many.
+
+    A line that is wider than the screen, such as a command, is left for the terminal to wrap, so that you can copy it.
+    Spaces fill the rest of the screen, to overwrite the previous frame.
+    """
 
     inside: RenderableType
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        lines = console.render_lines(self.inside, options.update(height=None), pad=False)
-        height = options.height or options.size.height
-        hidden = len(lines) - height + 1
-        shown = lines if len(lines) <= height else lines[: height - 1]
-        for number, line in enumerate(shown):
-            yield from line
-            if number < height - 1:
+        width, height = options.max_width, options.height or options.size.height
+        lines = list(Segment.split_lines(console.render(self.inside, options.update(height=None))))
+        rows = [max(math.ceil(Segment.get_line_length(line) / width), 1) for line in lines]
+        if sum(rows) > height:
+            shown = sum(end < height for end in accumulate(rows))
+            note = f"… {len(lines) - shown} more lines. Enlarge the window, or run without --watch."
+            lines, rows = [*lines[:shown], [Segment(note, Style(dim=True))]], [*rows[:shown], 1]
+        frame = [Segment.adjust_line_length(line, count * width) for line, count in zip(lines, rows, strict=True)]
+        for number, line in enumerate(frame + [[Segment(" " * width)]] * (height - sum(rows))):
+            if number > 0:
                 yield Segment.line()
-        if len(lines) > height:
-            yield Text(f"… {hidden} more lines. Enlarge the window, or run without --watch.", style="dim", end="")
+            yield from line
+
+
+def redraw(console: Console, content: RenderableType) -> None:
+    """Replace the content of the screen. Rich's own `Screen` would crop long lines."""
+    console.print(Control.home(), Fitted(content), crop=False, end="")

@@ -26,7 +26,16 @@ _OBJECTIONS = {
     TrustObjection.TARGET_SILENT: "is joining through {target}, which is unresponsive or knows of no primary",
     TrustObjection.TARGET_UNKNOWN: "is joining through {target}, whose state this plugin version does not recognize",
     TrustObjection.NO_QUORUM: "is joining a service that has no observed quorum",
+    TrustObjection.NAME_UNRESOLVED: "has a DNS name that does not resolve yet",
 }
+_TEMPORARY = frozenset(
+    {
+        TrustObjection.TARGET_SILENT,
+        TrustObjection.TARGET_UNKNOWN,
+        TrustObjection.NO_QUORUM,
+        TrustObjection.NAME_UNRESOLVED,
+    }
+)
 
 
 def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Container[str]) -> str:
@@ -35,19 +44,24 @@ def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Conta
     `nodes` contains the IDs of the nodes that the operator created.
     """
     listed = list(actions)
-    return opening_problem(listed, expected) or _foreign_node(listed, nodes)
-
-
-def _foreign_node(actions: Iterable[Action], nodes: Container[str]) -> str:
-    for action in actions:
-        node = _arguments(action).get("node_id")
-        known = isinstance(node, str) and node in nodes
-        if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and not known:
-            return f"The proposal trusts node {shorten(str(node))}, which the operator does not know."
+    if problem := opening_problem(listed, expected):
+        return problem
+    if (node := foreign_node(listed, nodes)) is not None:
+        return f"The proposal trusts node {shorten(node)}, which the operator does not know."
     return ""
 
 
-def _arguments(action: Action) -> Mapping[str, Any]:
+def foreign_node(actions: Iterable[Action], nodes: Container[str]) -> str | None:
+    """Return the first node that the actions trust and that is not in `nodes`, or None."""
+    for action in actions:
+        node = arguments_of(action).get("node_id")
+        known = isinstance(node, str) and node in nodes
+        if action.get("name") == ActionName.TRANSITION_NODE_TO_TRUSTED and not known:
+            return str(node)
+    return None
+
+
+def arguments_of(action: Action) -> Mapping[str, Any]:
     """Return the named arguments of an action. Another member can have proposed any JSON value as `args`."""
     args = action.get("args")
     return args if isinstance(args, dict) else {}
@@ -58,7 +72,7 @@ def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
     for action in actions:
         if action.get("name") != ActionName.TRANSITION_SERVICE_TO_OPEN:
             continue
-        args = _arguments(action)
+        args = arguments_of(action)
         if key_in(args.get("next_service_identity")) != expected.key:
             return "The proposal opens a fork instead of the service that the operator selected."
         previous = args.get("previous_service_identity")
@@ -72,7 +86,7 @@ def require_viable_joiners(network: Network, actions: Iterable[Action]) -> None:
     for joiner, objection in trust_objections(network.status, actions):
         why = f"Node {joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}."
         problem = f"{why} If it is trusted now, it could count toward the quorum without taking part in consensus."
-        if objection in (TrustObjection.TARGET_SILENT, TrustObjection.TARGET_UNKNOWN, TrustObjection.NO_QUORUM):
+        if objection in _TEMPORARY:
             raise Failure(
                 Exit.NOT_NOW,
                 problem,

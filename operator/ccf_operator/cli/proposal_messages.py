@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance import gov_api, messages
 from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import ActionName
@@ -20,15 +19,13 @@ from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, pa
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
-from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
+from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.proposal_check import opening_problem, proposal_problem, require_viable_joiners
-from ccf_operator.cli.service import require_members_requested
+from ccf_operator.cli.member_checks import require_known_share
+from ccf_operator.cli.proposal_check import opening_problem
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningRequest, Then
-from ccf_operator.domain.membership.abandoned_rows import abandoned_rows, rows_for_members
-from ccf_operator.domain.membership.trust_objections import trust_objection
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.member.responses import parse_encrypted_share
 from ccf_operator.model.plurals import counted
 
 _TITLE = "You are about to sign"
@@ -59,7 +56,7 @@ async def proposal(session: Session, proposal_id: str) -> Proposed:
     raise Failure(
         Exit.NOT_FOUND,
         f"{'No' if not found else 'More than one'} proposal has an ID that starts with {proposal_id}.",
-        f"To list the proposals, run: {plugin_command('proposals', session.network.name)}",
+        f"To list the proposals, run: {session.access.command('proposals')}",
     )
 
 
@@ -76,13 +73,13 @@ async def require_member(session: Session, member: str, *states: str) -> MemberS
         raise Failure(
             Exit.REFUSED,
             f"The service has no member with this certificate (member ID {member[:8]}…).",
-            f"Check --cert. To list the members, run: {plugin_command('members', session.network.name)}",
+            f"Check --cert. To list the members, run: {session.access.command('members')}",
         )
     if found.status not in states:
         raise Failure(
             Exit.NOT_NOW,
             f"Your member status is {found.status}, but this command requires {' or '.join(states)}.",
-            f"Acknowledge the service state first: {plugin_command('ack', session.network.name)}",
+            f"Acknowledge the service state first: {session.access.command('ack')}",
         )
     return found
 
@@ -111,7 +108,7 @@ async def open_service(session: Session, member: str) -> SigningRequest | str:
     if status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
         return (
             "The members have already accepted the recovered service. Next, submit your recovery share: "
-            f"{plugin_command('submit-share', session.network.name)}"
+            f"{session.access.command('submit-share')}"
         )
     await require_member(session, member, MemberStatus.ACTIVE)
     return await propose_or_vote(session, [await _opening(session)], member)
@@ -142,58 +139,12 @@ def renewal(session: Session, days: int | None) -> list[Action]:
     ]
 
 
-async def replacements(session: Session) -> list[Action]:
-    """Return the actions for the proposal of `kubectl ccf trust`, which is empty if nothing needs to change.
-
-    These are the actions that trust and remove nodes (`node_changes`). If there are none, they are the actions that
-    clean up after terminated joiners (`row_removals`). Raises Failure if the service's table of nodes cannot be read.
-    """
-    network = session.network
+async def node_rows(session: Session) -> tuple[NodeRow, ...]:
+    """Return the service's table of nodes. Raises Failure if it cannot be read."""
     try:
-        rows = parse_nodes(await session.get("/node/network/nodes"))
+        return parse_nodes(await session.get("/node/network/nodes"))
     except Unreadable as error:
         raise Failure(Exit.UNREACHABLE, f"The node table cannot be read: {error}", "Check the CCF version.") from error
-    states = {row.node_id: row.status for row in rows}
-    changes = node_changes(network.status, states, gov_api.since_yesterday(session.now()))
-    return changes or row_removals(network.status, network.name, network.uid, rows)
-
-
-def row_removals(status: NetworkStatus, network: str, uid: str, rows: Iterable[NodeRow]) -> list[Action]:
-    """Return the actions that delete terminated joiners that are still Pending from the service's table of nodes.
-
-    The result is empty until there are enough such rows to justify a vote by the members.
-    """
-    return [gov_api.remove_node(node) for node in rows_for_members(abandoned_rows(status, network, uid, rows))]
-
-
-def node_changes(status: NetworkStatus, rows: Mapping[str, str], since: str) -> list[Action]:
-    """Return the actions that trust the operator's pending nodes and remove nodes whose termination is proven.
-
-    Nodes that a rollout is replacing now are removed too. A pending node is not trusted if the rollout is not ready for
-    it or if it has a `trust_objection`. `rows` maps node IDs to their status in the service. `since` is the
-    `valid_from` value for new certificates.
-    """
-    records = {r.node_id: r for r in status.nodes if r.node_id is not None}
-    replaced = status.rollout.remove if status.rollout is not None else []
-    too_early = status.rollout.waiting if status.rollout is not None else []
-    trust = [
-        gov_api.transition_node_to_trusted(node, since)
-        for node, state in sorted(rows.items())
-        if state == NodeStatus.PENDING
-        and node in records
-        and node not in too_early
-        and trust_objection(status, records[node]) is None
-    ]
-    counted = set(status.configuration.nodes) if status.configuration is not None else set()
-    remove = [
-        gov_api.remove_node(node)
-        for node, state in sorted(rows.items())
-        if state == NodeStatus.TRUSTED
-        and node in counted
-        and node in records
-        and (records[node].ended is not None or node in replaced)
-    ]
-    return [*remove, *trust]
 
 
 async def _opening(session: Session) -> Action:
@@ -215,14 +166,13 @@ async def _opening(session: Session) -> Action:
 def propose_actions(session: Session, actions: Sequence[Action]) -> SigningRequest:
     """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node."""
     _check_preconditions(session, actions)
-    if problem := proposal_problem(actions, session.expected, names(session)):
-        network = session.network.name
+    if problem := session.access.proposal_problem(actions, session.expected):
         right = (
             "Do not submit this proposal. Use the commands that propose what the operator expects:\n"
-            f"  {plugin_command('open', network)}\n  {plugin_command('trust', network)}"
+            f"  {session.access.command('open')}\n  {session.access.command('trust')}"
         )
         raise Failure(Exit.UNSAFE, problem, right)
-    first, *others = describe_actions(actions, names(session)) or ["do nothing"]
+    first, *others = describe_actions(actions, session.access.node_names) or ["do nothing"]
     return SigningRequest(
         _TITLE,
         (
@@ -248,20 +198,20 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
         raise Failure(
             Exit.NOT_NOW,
             f"Proposal {one.proposal_id[:8]}… is {one.state}, so it accepts no more ballots.",
-            f"To list the open proposals, run: {plugin_command('proposals', session.network.name)}",
+            f"To list the open proposals, run: {session.access.command('proposals')}",
         )
     if source != messages.NO:
         _check_preconditions(session, one.actions)
-    problem = proposal_problem(one.actions, session.expected, names(session))
+    problem = session.access.proposal_problem(one.actions, session.expected)
     if problem and source != messages.NO:
         raise Failure(
             Exit.UNSAFE,
             f"Proposal {one.proposal_id[:8]}… is unsafe. {problem}",
             "Do not vote for it. Warn the other members.",
         )
-    proposer = names(session).get(one.proposer, f"member {one.proposer[:8]}…")
+    proposer = session.access.node_names.get(one.proposer, f"member {one.proposer[:8]}…")
     which = f"proposal {one.proposal_id[:8]}… from {proposer} ({counted(one.ballots, 'ballot')} so far)"
-    lines = (f"{words} {which}, which has these actions:", *describe_actions(one.actions, names(session)))
+    lines = (f"{words} {which}, which has these actions:", *describe_actions(one.actions, session.access.node_names))
     return SigningRequest(_TITLE, lines, messages.ballot(member, one.proposal_id, source, session.now()))
 
 
@@ -272,9 +222,19 @@ async def supported_actions(session: Session, request: Request) -> Sequence[Acti
     """
     if request.type is MessageType.PROPOSAL:
         return list(json.loads(request.payload)["actions"])
-    if request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] != messages.NO:
+    if request.type is MessageType.BALLOT and not is_vote_against(request):
         return (await proposal(session, request.proposal_id or "")).actions
     return []
+
+
+def opens_service(actions: Iterable[Action]) -> bool:
+    """Return whether one of the actions opens a service."""
+    return any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions)
+
+
+def is_vote_against(request: Request) -> bool:
+    """Return whether a message is the plain ballot against a proposal. Any other ballot could be in favor."""
+    return request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] == messages.NO
 
 
 def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
@@ -284,7 +244,7 @@ def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
     check fails.
     """
     _check_preconditions(session, actions)
-    if problem := proposal_problem(actions, session.expected, names(session)):
+    if problem := session.access.proposal_problem(actions, session.expected):
         raise Failure(
             Exit.UNSAFE,
             problem,
@@ -293,9 +253,9 @@ def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
 
 
 def _check_preconditions(session: Session, actions: Sequence[Action]) -> None:
-    if any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions):
-        require_members_requested(session.network)
-    require_viable_joiners(session.network, actions)
+    if opens_service(actions):
+        session.access.require_members_requested()
+    session.access.require_viable_joiners(actions)
 
 
 def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
@@ -304,25 +264,27 @@ def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
         raise Failure(
             Exit.REFUSED,
             f"You cannot withdraw proposal {one.proposal_id[:8]}… because member {one.proposer[:8]}… submitted it.",
-            f"To vote against it, run: {plugin_command('vote', session.network.name, one.proposal_id[:8], 'no')}",
+            f"To vote against it, run: {session.access.command('vote', one.proposal_id[:8], 'no')}",
         )
     lines = (
         "The withdrawal of your proposal, which has these actions:",
-        *describe_actions(one.actions, names(session)),
+        *describe_actions(one.actions, session.access.node_names),
     )
     return SigningRequest(_TITLE, lines, messages.withdrawal(one.proposal_id, session.now()))
 
 
-async def encrypted_share(session: Session, member: str) -> str:
-    """Return the member's encrypted recovery share in base64. Raises Failure if the member has none."""
-    found = await session.find(f"/gov/recovery/encrypted-shares/{member}")
-    if found is None:
+async def encrypted_share(session: Session, member: str) -> bytes:
+    """Return the member's encrypted recovery share. Raises Failure if there is none, or it must not be decrypted."""
+    path = f"/gov/recovery/encrypted-shares/{member}"
+    if await session.find(path) is None:
         raise Failure(
             Exit.REFUSED,
             f"The service has no recovery share for member {member[:8]}….",
             "Check --cert. Only recovery members, who have registered an encryption key, have a share.",
         )
-    return str(found["encryptedShare"])
+    encrypted = await session.read(path, parse_encrypted_share)
+    require_known_share(session, encrypted)
+    return encrypted
 
 
 async def check_shares_needed(session: Session) -> str | None:
@@ -330,7 +292,7 @@ async def check_shares_needed(session: Session) -> str | None:
 
     Raises Failure if it is too early to submit a share.
     """
-    require_members_requested(session.network)
+    session.access.require_members_requested()
     status = (await session.get("/node/network"))["service_status"]
     if status == ServiceState.OPEN:
         return "The service is already open and needs no more shares."
@@ -338,7 +300,7 @@ async def check_shares_needed(session: Session) -> str | None:
         raise Failure(
             Exit.NOT_NOW,
             f"The service does not accept recovery shares while its status is {status}.",
-            f"The members must accept the recovered service first: {plugin_command('open', session.network.name)}",
+            f"The members must accept the recovered service first: {session.access.command('open')}",
         )
     return None
 
@@ -353,8 +315,3 @@ def submit_share(session: Session, member: str, share: bytes) -> SigningRequest:
         ),
         messages.recovery_share(member, share, session.now()),
     )
-
-
-def names(session: Session) -> dict[str, str]:
-    """Map node IDs to node names."""
-    return {r.node_id: r.name for r in session.network.status.nodes if r.node_id is not None}

@@ -15,8 +15,14 @@ from ccf_operator.model.plurals import counted
 class Recoverability:
     """Holds the result as a message, and a terminal style that indicates its severity."""
 
-    words: str
+    summary: str
     style: str
+    fix: str | None = None
+
+    @property
+    def words(self) -> str:
+        """Return the summary and the fix."""
+        return self.summary if self.fix is None else f"{self.summary} {self.fix}"
 
     @property
     def is_warning(self) -> bool:
@@ -38,13 +44,13 @@ def recoverability(people: Sequence[ConsortiumMember], threshold: int | None) ->
             f"The service cannot be recovered. It requires {counted(threshold, 'recovery share')}, but the active "
             f"members hold {len(holders)}."
         )
-        return Recoverability(f"{words} Ask more recovery members to acknowledge the service state.", "bad")
+        return Recoverability(words, "bad", "Ask more recovery members to acknowledge the service state.")
     needed = [
         one.name for one in holders if not _have_enough_shares([it for it in holders if it is not one], threshold)
     ]
     if needed:
         words = f"The service cannot be recovered if {' or '.join(needed)} is unavailable."
-        return Recoverability(f"{words} Add recovery members, or propose a lower recovery threshold.", "warn")
+        return Recoverability(words, "warn", "Add recovery members, or propose a lower recovery threshold.")
     return Recoverability("The service can be recovered even if any one member is unavailable.", "good")
 
 

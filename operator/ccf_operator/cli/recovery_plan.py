@@ -23,8 +23,10 @@ from ccf_operator.cli.formatting import by_number, sentence, shorten
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Commands, Rows, marked, titled
 from ccf_operator.cli.status_text import paragraphs
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
+from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
 
 
@@ -68,12 +70,21 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
     if status.orphaned_volumes is not None:
         decidable = status.orphaned_volumes.token is not None
         next_step = "" if decidable else f"\n{sentence(status.next_step)}"
+        restored = names.restored_volume(network.name, network.uid)
+        is_restored = any(volume.name == restored for volume in status.orphaned_volumes.volumes)
+        situation = (
+            "The operator has restored a backup and is waiting for your decision. Before you adopt it, make sure that "
+            "its service does not run anywhere else. To restore another backup instead, change spec.restore."
+            if is_restored
+            else "The operator found volumes from a previous network with this name. It does not start a new service, "
+            "because you may still need their ledgers."
+        )
+        restores = "restore" in network.spec and not is_restored
         return RecoveryPlan(
-            "The operator found volumes from a previous network with this name. It does not start a new service, "
-            f"because you may still need their ledgers.{next_step}",
+            f"{situation}{next_step}",
             tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
             (),
-            _orphaned_volume_choices(status.orphaned_volumes, command) if decidable else (),
+            _orphaned_volume_choices(status.orphaned_volumes, command, restores=restores) if decidable else (),
         )
     if status.start is not None:
         return _started(network, status.start, command("abort"))
@@ -161,14 +172,17 @@ def _without_approval(network: Network) -> str:
     return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
 
 
-def _orphaned_volume_choices(found: OrphanedVolumes, command: Callable[..., str]) -> tuple[tuple[str, str], ...]:
+def _orphaned_volume_choices(
+    found: OrphanedVolumes, command: Callable[..., str], *, restores: bool = False
+) -> tuple[tuple[str, str], ...]:
+    then = "restores the backup in spec.restore" if restores else "starts a new service"
     chosen = [
         (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
         for volume in found.to_choose_from
     ]
     return (
         *(chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]),
-        (command("ignore"), "Ignores these volumes permanently and starts a new service."),
+        (command("ignore"), f"Ignores these volumes permanently and {then}."),
     )
 
 
@@ -268,6 +282,8 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     """Render the plan for a terminal."""
     parts: list[RenderableType] = [titled("What the operator is doing", *paragraphs(current_plan.now))]
     attempt = network.status.attempt
+    if backups := describe_backups(restored_backups(network.status)):
+        parts.append(titled("Backup", *map(Text, backups)))
     if attempt is not None:
         parts.append(
             titled(f"Candidates of attempt {attempt.number}, best first", _ranking(network.name, attempt, now))

@@ -7,13 +7,13 @@ from datetime import datetime
 from typing import Any
 
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
-from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.spec import CCFNetworkSpec, Rebalance
 from ccf_operator.ccf.versions.upgrades import Refused
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.tolerant_reading import UPGRADE, known_parts, read_spec
 from ccf_operator.domain.image_versions import refused_return
-from ccf_operator.domain.spec_digests import with_settings
+from ccf_operator.domain.spec_digests import with_policy, with_settings
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 Patch = dict[str, Any]
@@ -27,6 +27,11 @@ def pause_patch() -> Patch:
 def resume_patch(now: datetime) -> Patch:
     """Return the patch that resumes a rollout that was paused or that stopped automatically."""
     return {"spec": {"rollout": {"paused": False, "resumedAt": now.isoformat(timespec="seconds")}}}
+
+
+def rebalance_patch(now: datetime) -> Patch:
+    """Return the patch that requests one rebalance. It does not resume a paused rollout."""
+    return {"spec": {"rollout": {"rebalanceRequestedAt": now.isoformat(timespec="seconds")}}}
 
 
 def abort_patch(network: Network) -> Patch:
@@ -49,11 +54,16 @@ def abort_patch(network: Network) -> Patch:
         _check_settings_are_known(network, current.settings)
         now = read_spec(CCFNetworkSpec, network.spec, network.name)
         before = with_settings(now, current.settings)
+        if rollout.previous.host_data == rollout.to.host_data:
+            # Otherwise the patch sets `hostData`, because the ConfigMap may no longer hold the previous policy.
+            before = with_policy(before, now.host_data)
         changed = _merge_patch(
             *(one.model_dump(mode="json", by_alias=True, exclude_none=True) for one in (now, before))
         )
     if rollout.previous.image != rollout.to.image:
         changed["image"] = rollout.previous.image
+    if rollout.previous.host_data not in (None, rollout.to.host_data) and "confidential" not in changed:
+        changed["confidential"] = {"securityPolicy": {"hostData": rollout.previous.host_data}}
     if rollout.previous.command != rollout.to.command:
         changed["command"] = rollout.previous.command
     if rollout.from_storage_class:
@@ -61,6 +71,8 @@ def abort_patch(network: Network) -> Patch:
             changed["storage"] = {"storageClassName": rollout.from_storage_class}
         elif not changed:
             raise _already_rolling_back(network, f"storage class {rollout.from_storage_class}")
+    if not changed and network.status.placement.move is not None:
+        return {"spec": {"rollout": {"rebalance": Rebalance.MANUAL.value, "rebalanceRequestedAt": None}}}
     if not changed:
         raise Failure(
             Exit.REFUSED,

@@ -23,8 +23,10 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
 from ccf_operator.cli.status_text import labelled_paragraphs, paragraphs
 from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.platform_summary import PlatformReason
 from ccf_operator.domain.presentation.reasons import runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
+from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
 from ccf_operator.model.txid import TxID
@@ -130,7 +132,9 @@ def _quorum(network: Network, now: datetime) -> RenderableType:
 def _nodes(network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime) -> RenderableType:
     status = network.status
     shown, past = _shown_nodes(network)
-    rows = Rows("node", "role", "state", KUBERNETES_NODE, "commit", "lag", network=network.name)
+    zones = {record.name: record.machine.zone for record in shown if record.machine and record.machine.zone}
+    zone_column = ("zone",) if zones else ()
+    rows = Rows("node", "role", "state", KUBERNETES_NODE, *zone_column, "commit", "lag", network=network.name)
     commits = [answers.commit for answers in node_answers.values() if answers.commit is not None]
     front = max(commits, default=None)
     for record in shown:
@@ -140,11 +144,12 @@ def _nodes(network: Network, node_answers: Mapping[str, NodeAnswers], now: datet
             _role(record, answers),
             _state(record, answers, now),
             record.machine.name if record.machine else "–",
+            *(zones.get(record.name, "–") for _ in zone_column),
             str(answers.commit) if answers and answers.commit else "–",
             _lag(answers, front),
         )
     for pod in network.foreign_pods:
-        rows.add(pod.name, "–", Text("foreign pod", style="bad"), pod.machine or "–", "–", "–")
+        rows.add(pod.name, "–", Text("foreign pod", style="bad"), pod.machine or "–", *["–"] * (len(zone_column) + 2))
     parts: list[RenderableType] = [rows] if shown or network.foreign_pods else [Text("None yet.", style="dim")]
     for record in shown:
         parts += labelled_paragraphs(f"{record.name}:", record.note or "", "warn")
@@ -152,8 +157,17 @@ def _nodes(network: Network, node_answers: Mapping[str, NodeAnswers], now: datet
         parts += labelled_paragraphs(f"{pod.name}:", _describe_foreign_pod(node_answers.get(pod.name)), "bad")
     if past:
         parts.append(Text(f"Not shown: {counted(past, 'terminated node')}.", style="dim"))
+    parts += _placement(network)
     ready = status.ready_nodes
     return titled(f"Nodes  {ready} serving clients" if ready else "Nodes", *parts)
+
+
+def _placement(network: Network) -> list[RenderableType]:
+    """Render the message of the FailureTolerant condition, which is empty while the service is not running."""
+    found = next((one for one in network.status.conditions if one.type == ConditionType.FAILURE_TOLERANT), None)
+    if found is None:
+        return []
+    return labelled_paragraphs("Placement:", found.message, "warn" if found.status == "False" else "dim")
 
 
 def _describe_foreign_pod(answers: NodeAnswers | None) -> str:
@@ -212,7 +226,9 @@ def _volumes(network: Network) -> RenderableType:
         found = Rows("volume", "contents", network=network.name)
         for claim in status.orphaned_volumes.volumes:
             found.add(claim.name, shorten(claim.shows))
-        return titled("Volumes from a previous network with this name", found)
+        restored = [names.restored_volume(network.name, network.uid)]
+        is_restored = [claim.name for claim in status.orphaned_volumes.volumes] == restored
+        return titled("Restored volume" if is_restored else "Volumes from a previous network with this name", found)
     if not status.volumes:
         return titled("Volumes", Text("None yet.", style="dim"))
     checks = {volume.name: volume.check for volume in status.volumes if volume.check is not None}
@@ -274,8 +290,17 @@ def _service(network: Network, now: datetime) -> RenderableType:
         winner = attempt.winner
         offered = f"Waiting for the members: recovery {winner.recovery_count} · created at {winner.create_tx_id}"
         parts += [Text(offered, style="ask"), Text.assemble(("key ", "dim"), winner.public_key)]
-    parts += _operator_member(network)
+    parts += [*_platform(network), *_operator_member(network)]
     return titled("Service" if attempt is None else "Service before the recovery", *parts)
+
+
+def _platform(network: Network) -> list[RenderableType]:
+    """Render the message of the SevSnpReported condition, which is empty until the nodes have reported."""
+    found = next((one for one in network.status.conditions if one.type == ConditionType.SEV_SNP_REPORTED), None)
+    if found is None:
+        return []
+    is_warning = found.reason in (PlatformReason.MISMATCH, PlatformReason.VIRTUAL_ALLOWED)
+    return labelled_paragraphs("Platform:", found.message, "warn" if is_warning else "dim")
 
 
 def _operator_member(network: Network) -> list[RenderableType]:

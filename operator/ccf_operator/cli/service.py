@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from ccf_operator.api.attempt_status import AttemptPhase, Winner
-from ccf_operator.api.reasons import Reason
+from ccf_operator.api.reasons import DOUBTING_REASONS, Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
@@ -19,14 +19,14 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.network import Network
 from ccf_operator.cli.tolerant_reading import UPGRADE, is_unknown
+from ccf_operator.member.findings import CheckName
 from ccf_operator.model.command_lines import plugin_command
-from ccf_operator.model.identity import BadCertificate, key_fingerprint
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 
 @dataclass(frozen=True)
 class Expected:
-    """Identifies the service that the operator reports for the network, by its certificate (PEM) and public key.
+    """Identifies the service that a member works with, by its certificate (PEM) and public key.
 
     `recovered_from` is the previous service's public key. It is set while a recovered service waits for its members.
     """
@@ -46,25 +46,11 @@ class ServiceFinding(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """Holds the result of one safety check and its explanation."""
+    """Holds the result of one safety check and its explanation. `name` is set if the member agent runs it too."""
 
     finding: ServiceFinding
     what: str
-
-
-@dataclass(frozen=True)
-class KnownService:
-    """Holds what a member knows independently of the cluster.
-
-    `service` is the service certificate (PEM). During a recovery, it is the certificate from before the recovery.
-    `tx_id` is a transaction that this service committed.
-    """
-
-    service: str | None = None
-    tx_id: TxID | None = None
-
-
-NOTHING = KnownService()
+    name: CheckName | None = None
 
 
 def expected_service(network: Network) -> Expected:
@@ -93,15 +79,24 @@ def expected_service(network: Network) -> Expected:
     return Expected(service.certificate, service.public_key)
 
 
+def recovered_up_to(created: TxID | None) -> str:
+    """Describe the end of the recovered ledger, given the transaction that created the recovered service."""
+    try:
+        return f"TxID {recovered_tx_id(created)}" if created is not None else "not reported by the node"
+    except ValueError:
+        return f"none: a service that was created at {created} is not a recovered service"
+
+
 def require_members_requested(network: Network) -> None:
     """Raise Failure (NOT_NOW) during a recovery until the operator requests the members' votes or shares.
 
     Before that, another candidate may still be running or the lost service may have returned. Accepting the service
     early would also delay nodes that can join now.
     """
+    require_no_hold(network)
     _require_known_step(network)
     attempt = network.status.attempt
-    doubted = attempt is not None and attempt.reason in (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
+    doubted = attempt is not None and attempt.reason in DOUBTING_REASONS
     if attempt is not None and (attempt.phase is not AttemptPhase.AWAITING_MEMBERS or doubted):
         raise Failure(
             Exit.NOT_NOW,
@@ -109,6 +104,25 @@ def require_members_requested(network: Network) -> None:
             f"{network.status.phase.value}: {shorten(network.status.message)}",
             f"Wait for the phase AwaitingMembers. To check, run: {plugin_command('status', network.name)}",
         )
+
+
+def require_no_hold(network: Network) -> None:
+    """Raise Failure while the operator holds back a new or recovered service, because of the checks of its nodes."""
+    hold = network.status.opening_hold
+    if hold is None:
+        return
+    status = plugin_command("status", network.name)
+    if hold == Reason.CHECKING_NODES:
+        raise Failure(
+            Exit.NOT_NOW,
+            "The operator has not finished checking the nodes of this service.",
+            f"Wait until the status asks the members to act. To check, run: {status}",
+        )
+    raise Failure(
+        Exit.UNSAFE,
+        f"The service must not be opened ({hold}). {shorten(network.status.message)}",
+        f"Do not sign anything for this service. Notify the cluster administrator. For details, run: {status}",
+    )
 
 
 def _require_known_step(network: Network) -> None:
@@ -135,19 +149,15 @@ def check(
     expected: Expected,
     node: str,
     node_answers: Mapping[str, NodeAnswers],
-    known: KnownService = NOTHING,
 ) -> list[Check]:
-    """Run the safety checks that precede signing, and return the result of each.
+    """Check that `node` runs the service that the operator expects, and look for forks.
 
-    They check that `node` runs the service that the operator and the member expect, and look for forks. `known.tx_id`
-    is not checked here because that needs a request to the node (see `cli.known_transaction`).
+    These checks rely on the operator's status. `cli.member_checks` has the ones that rely on the member's knowledge.
     """
     answers = node_answers[node]
     checks = [_check_node_identity(network, node, answers), _check_service_key(expected, answers)]
     if expected.recovered_from is not None:
         checks += _check_recovery(network, expected, answers)
-    if known.service is not None:
-        checks.append(_check_known_service(expected, answers, known.service))
     checks.append(_check_trusted_nodes(network, answers))
     checks += _check_foreign_pods(network, expected, node, node_answers)
     return checks
@@ -243,24 +253,6 @@ def _is_consistent(winner: Winner) -> bool:
         return recovered_tx_id(winner.create_tx_id) == winner.tx_id
     except ValueError:
         return False
-
-
-def _check_known_service(expected: Expected, answers: NodeAnswers, known: str) -> Check:
-    try:
-        key = key_fingerprint(known)
-    except BadCertificate as error:
-        raise Failure(
-            Exit.USAGE, f"The --known-service certificate is invalid: {error}", "Provide a PEM certificate file."
-        ) from error
-    offered = answers.previous_identity_key if expected.recovered_from is not None else expected.key
-    what = "previous service" if expected.recovered_from is not None else "service"
-    if offered == key:
-        return Check(ServiceFinding.GOOD, f"The {what} matches your --known-service certificate (key {key[:8]}…).")
-    return Check(
-        ServiceFinding.BAD,
-        f"The {what} does not match your --known-service certificate. Your certificate has key {key[:8]}…, but the "
-        f"{what} has this key: {offered or 'none'}",
-    )
 
 
 def _check_trusted_nodes(network: Network, answers: NodeAnswers) -> Check:

@@ -13,30 +13,26 @@ from typing import Any
 from rich.console import Console
 from rich.text import Text
 
-from ccf_operator.ccf.governance.messages import MessageType, Request
 from ccf_operator.cli import consortium
 from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
-from ccf_operator.cli.session import Session
+from ccf_operator.cli.network import Network
 from ccf_operator.domain.observation import ShareReport
 from ccf_operator.kube import share_reports
 from ccf_operator.model.identity import called
 
 
 async def report_share(
-    out: Console, kubectl: Kubectl, session: Session, request: Request, reply: Mapping[str, Any] | None, member: str
+    out: Console, kubectl: Kubectl, network: Network, service_key: str, reply: Mapping[str, Any], member: str
 ) -> None:
-    """Publish CCF's response to this member's share. Do nothing if the request is not a recovery share.
+    """Publish CCF's response to this member's share.
 
     If the Event cannot be created, print a warning. The share still counts.
     """
-    if request.type is not MessageType.RECOVERY_SHARE or reply is None:
-        return
     try:
         submitted, threshold = int(reply["submittedCount"]), int(reply["recoveryThreshold"])
     except (KeyError, TypeError, ValueError):
         return
-    network = session.network
-    report = ShareReport(session.expected.key, member, submitted, threshold, datetime.now(UTC))
+    report = ShareReport(service_key, member, submitted, threshold, datetime.now(UTC))
     name = called(member, await consortium.names_in_spec(kubectl, network))
     about = {"name": network.name, "namespace": network.namespace, "uid": network.uid}
     try:

@@ -50,7 +50,7 @@ class SigningResult:
         }
 
 
-def document(network: str, member: str, done: Sequence[SigningResult], nothing: str = "") -> dict[str, Any]:
+def document(network: str | None, member: str, done: Sequence[SigningResult], nothing: str = "") -> dict[str, Any]:
     """Return a member command's result for JSON or YAML output.
 
     `done` holds the messages that were sent. If there are none, `nothing` is the explanation for the user.

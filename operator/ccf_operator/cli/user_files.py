@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import base64
-import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.member import credentials
 from ccf_operator.model import limits
-from ccf_operator.model.user_text import BadInput, decode_ascii_parts, decode_text, parse_json, too_large
-
-_JSON_FIELDS = ("value", "result", "signature", "share", "plaintext")
-"""Where key vaults and KMS clients put the result of an operation."""
+from ccf_operator.model.user_text import BadInput, decode_text, too_large
 
 
 @contextmanager
@@ -58,32 +54,6 @@ def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None
 
 
 def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
-    """Decode a binary value, such as a signature or a share, from `raw`, the content of the file called `name`.
-
-    The value can be binary, with or without a final newline. It can also be hex or base64 text, alone or in a JSON
-    object. Return the first decoding that `fits` accepts, or None if there is none. Raises Failure for invalid JSON.
-    """
-    text = decode_ascii_parts(raw).strip()
-    if text.isascii() and "".join(text.split()).isprintable():
-        readings = _text_readings(_json_field(text, name) if text.startswith("{") else text)
-    else:
-        readings = [raw, raw.removesuffix(b"\n"), raw.removesuffix(b"\r\n")]
-    return next(filter(fits, readings), None)
-
-
-def _json_field(text: str, name: str) -> str:
+    """Call `credentials.decode_binary`, but raise Failure for invalid JSON."""
     with refusing_bad_input():
-        fields = {key.lower(): value for key, value in parse_json(text, name).items()}
-    return next((fields[key] for key in _JSON_FIELDS if isinstance(fields.get(key), str)), "")
-
-
-def _text_readings(text: str) -> list[bytes]:
-    compact = "".join(text.split()).strip("\"'")
-    digits = compact.removeprefix("0x").replace(":", "")
-    if re.fullmatch("[0-9a-fA-F]+", digits):  # base64 of a signature or share never consists of these alone
-        return [bytes.fromhex(digits)] if len(digits) % 2 == 0 else []
-    digits = compact.replace("-", "+").replace("_", "/").rstrip("=")
-    try:
-        return [base64.b64decode(digits + "=" * (-len(digits) % 4), validate=True)]
-    except ValueError:
-        return []
+        return credentials.decode_binary(raw, name, fits)

@@ -15,12 +15,12 @@ from ccf_operator.ccf.http import NodeConnection, Response
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.session import Session
 from ccf_operator.model.limits import GOVERNANCE_ANSWER, MIB, NODE_ANSWER, PROPOSAL
 from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
 from members import generate_operator_member
 from unit.ccf.recorded_node import from_table, serve
 from unit.cli import phases
+from unit.cli.sessions import cluster_session
 
 pytestmark = pytest.mark.component
 
@@ -62,7 +62,7 @@ async def test_a_member_can_read_a_proposal_with_a_large_application() -> None:
 )
 async def test_the_plugin_explains_a_rejected_answer(headers, content: bytes, wording) -> None:
     client = client_of(httpx.Response(200, headers=headers, content=content))
-    session = Session(phases.observe(phases.awaiting_members()).network, None, "bank-0", {}, (), client)
+    session = cluster_session(phases.observe(phases.awaiting_members()).network, client=client)
     with pytest.raises(Failure) as failed:
         await session.find("/gov/service/info")
     assert failed.value.code is Exit.UNREACHABLE

@@ -8,13 +8,13 @@ import httpx
 import pytest
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
-from ccf_operator.cli import session
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.service import KnownService, ServiceFinding, expected_service
+from ccf_operator.cli.knowledge import Knowledge
+from ccf_operator.cli.member_checks import with_knowledge_checks
+from ccf_operator.cli.service import Expected, ServiceFinding
+from ccf_operator.member.findings import CheckName
 from ccf_operator.model.txid import TxID
 from members import generate_operator_member
-from unit.cli import phases
-from unit.cli.phases import observe
+from unit.cli.sessions import cluster_session
 
 pytestmark = pytest.mark.component
 
@@ -34,31 +34,13 @@ def ledger(request):
     return httpx.Response(200, json={"transaction_id": str(asked), "status": status})
 
 
-@pytest.fixture
-def checked(monkeypatch):
-    async def checked(known, node=ledger, *, recovering=True, created=TxID(8, 101)):  # noqa: B008
-        async def client(*_):
-            return GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(node))
-
-        monkeypatch.setattr(session, "_client", client)
-        observed = observe(phases.awaiting_members())
-        expected, winner = expected_service(observed.network), observed.network.status.attempt.winner
-        winner.tx_id, winner.create_tx_id = TxID(6, 100), TxID(8, 101)
-        answers = observed.node_answers[winner.node]
-        answers = {winner.node: replace(answers, network=replace(answers.network, create_tx_id=created))}
-        expected = expected if recovering else replace(expected, recovered_from=None)
-        known_service = KnownService(tx_id=TxID.parse(known))
-        async with session.connect_session(None, observed.network, expected, answers, known=known_service) as at:
-            *_, found = [one for one in at.checks if known in one.what]
-            if found.finding is BAD:
-                with pytest.raises(Failure) as refused:
-                    at.require_safe()
-                assert refused.value.code is Exit.UNSAFE
-            else:
-                at.require_safe()
-            return found
-
-    return checked
+async def checked(known, node=ledger, *, recovering=True, created=TxID(8, 101)):  # noqa: B008
+    client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(node))
+    session = cluster_session(None, Expected(SERVICE, "b" * 64, "c" * 64 if recovering else None), client=client)
+    session = replace(session, known=Knowledge(tx_id=TxID.parse(known)))
+    [found] = (await with_knowledge_checks(session, previous="c" * 64, create_tx_id=created, recovery_count=1)).checks
+    assert found.name is CheckName.NO_ROLLBACK
+    return found
 
 
 @pytest.mark.parametrize(
@@ -73,10 +55,9 @@ def checked(monkeypatch):
         ("8.111", BAD, BAD),
     ],
 )
-async def test_the_ledger_must_contain_the_transaction(checked, wording, known, during_recovery, once_open):
+async def test_the_ledger_must_contain_the_transaction(known, during_recovery, once_open):
     found = [await checked(known), await checked(known, recovering=False)]
     assert [one.finding for one in found] == [during_recovery, once_open]
-    assert [one.what for one in found] == wording
 
 
 @pytest.mark.parametrize(
@@ -90,9 +71,9 @@ async def test_the_ledger_must_contain_the_transaction(checked, wording, known, 
         httpx.Response(503, json={"error": {"code": "FrontendNotOpen", "message": "KV store is not ready."}}),
     ],
 )
-async def test_any_answer_other_than_committed_is_refused(checked, answer):
+async def test_any_answer_other_than_committed_is_refused(answer):
     assert (await checked("2.50", lambda _: answer)).finding is BAD
 
 
-async def test_a_node_that_does_not_report_the_start_of_its_service_is_refused(checked):
+async def test_a_node_that_does_not_report_the_start_of_its_service_is_refused():
     assert (await checked("2.50", created=None)).finding is BAD

@@ -3,7 +3,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
@@ -11,7 +11,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus, SharesStatus
 from ccf_operator.api.reasons import Reason
 from ccf_operator.ccf.governance import gov_api, messages
-from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient
+from ccf_operator.ccf.governance.gov_api import Answer
 from ccf_operator.cli import proposal_messages
 from ccf_operator.cli.consortium import ConsortiumMember
 from ccf_operator.cli.errors import Exit, Failure
@@ -23,16 +23,17 @@ from ccf_operator.cli.governance_view import (
     members_section,
     proposal_section,
 )
+from ccf_operator.cli.node_changes import node_changes
 from ccf_operator.cli.proposal_check import opening_problem
 from ccf_operator.cli.proposal_messages import Proposed
 from ccf_operator.cli.service import Check, Expected, ServiceFinding
-from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import SigningResult, Then, document, follow_up, outcome
 from ccf_operator.cli.terminal import plain
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases
 from unit.cli.phases import observe
+from unit.cli.sessions import cluster_session
 from unit.domain import given
 
 pytestmark = pytest.mark.component
@@ -47,11 +48,11 @@ PEOPLE = [
 ]
 
 
-def session(*checks: Check) -> Session:
+def session(*checks: Check):
     """Return a session that cannot send requests."""
     expected = Expected(OURS, key_fingerprint(OURS), key_fingerprint(BEFORE))
     observed = observe(phases.awaiting_members())
-    return Session(observed.network, expected, "bank-0", {}, checks, cast(GovernanceClient, None))
+    return cluster_session(observed.network, expected, checks=checks)
 
 
 def proposed(*actions: messages.Action, state: str = "Open") -> Proposed:
@@ -92,8 +93,8 @@ async def test_members_cannot_accept_a_service_before_the_operator_requests_it(
     phase: AttemptPhase, reason: Reason | None, wording
 ) -> None:
     at = session()
-    assert at.network.status.attempt is not None
-    at.network.status.attempt.phase, at.network.status.attempt.reason = phase, reason
+    assert at.access.network.status.attempt is not None
+    at.access.network.status.attempt.phase, at.access.network.status.attempt.reason = phase, reason
     signing: list[Callable[[], object]] = [
         lambda: proposal_messages.propose_actions(at, [RIGHT]),
         lambda: proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.YES, "a vote for"),
@@ -249,7 +250,7 @@ def test_a_governance_read_error_is_shown() -> None:
 
 def test_a_proposal_that_would_open_a_fork_is_marked() -> None:
     for action, is_fork in ((WRONG, True), (RIGHT, False)):
-        shown = " ".join(text(proposal_section(Ballots(proposed(action), ()), PEOPLE, {}, session().expected)).split())
+        shown = " ".join(text(proposal_section(Ballots(proposed(action), ()), PEOPLE, session())).split())
         assert (shorten(opening_problem([WRONG], session().expected)) in shown) is is_fork
 
 
@@ -257,17 +258,17 @@ TRUST = gov_api.transition_node_to_trusted(given.node_id("j"), "260101000000Z")
 PENDING = {given.node_id("j"): "Pending"}
 
 
-def session_with_joiner(**fields: Any) -> Session:
+def session_with_joiner(**fields: Any):
     at = session()
     targets = given.record("living"), given.record("silent"), given.record("dead", ended=given.end())
-    at.network.status.nodes = [*targets, given.record("j", **{"join_target": "living", **fields})]
-    at.network.status.quorum = given.quorum_without("silent")
+    at.access.network.status.nodes = [*targets, given.record("j", **{"join_target": "living", **fields})]
+    at.access.network.status.quorum = given.quorum_without("silent")
     return at
 
 
 def test_a_joiner_with_a_responsive_target_is_trusted() -> None:
     at = session_with_joiner()
-    assert proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z") == [TRUST]
+    assert node_changes(at.access.network.status, PENDING, "260101000000Z") == [TRUST]
     assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.YES, "a vote for")
 
 
@@ -292,4 +293,4 @@ def test_a_joiner_that_cannot_join_is_not_trusted(fields: dict[str, Any], exit_c
         assert code(refused) is exit_code
         assert str(refused.value) == wording
     assert proposal_messages.vote(at, proposed(TRUST), "b" * 64, messages.NO, "a vote against")
-    assert not proposal_messages.node_changes(at.network.status, PENDING, "260101000000Z")
+    assert not node_changes(at.access.network.status, PENDING, "260101000000Z")

@@ -5,13 +5,14 @@ from dataclasses import replace
 
 import pytest
 from rich.cells import cell_len
+from rich.console import Group
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims
 from ccf_operator.cli.advice import MEMBERS, ON_CALL
 from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.output import Fitted
+from ccf_operator.cli.output import Commands, Fitted, redraw
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
 from ccf_operator.model.txid import TxID
@@ -135,6 +136,19 @@ def test_a_short_screen_reports_hidden_lines(wording) -> None:
     assert len(lines) == 12
     assert re.search(r"\d+", lines[-1])
     assert lines[-1] == wording
+
+
+@pytest.mark.parametrize("height", [5, 6, 7, 12])
+def test_watch_shows_a_long_command_on_one_line_and_fills_the_screen(height: int) -> None:
+    command = f"kubectl ccf status {'x' * 150}"
+    out = plain(80)
+    out.height = height
+    with out.capture() as captured:
+        redraw(out, Group("first", Commands(((command, ""),)), "a", "b", "c"))
+    lines = captured.get().removeprefix("\x1b[H").split("\n")
+    assert lines[1].strip() == command
+    assert sum(map(len, lines)) == 80 * height
+    assert ("c" in map(str.strip, lines)) == (height >= 7)
 
 
 @pytest.mark.parametrize("previous_release", [False, True])

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 
 import pytest
@@ -9,9 +8,7 @@ from ccf_operator.api.attempt_status import Winner
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.service import Check, KnownService, ServiceFinding, check, expected_service
-from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
+from ccf_operator.cli.service import Check, ServiceFinding, check, expected_service
 from unit.cli import phases
 from unit.cli.phases import ObservedNetwork, observe
 from unit.domain.world import digest
@@ -162,25 +159,6 @@ def test_an_inconsistent_winner_txid_is_refused(lie: str, wording) -> None:
     attempt.winner = Winner.model_validate({**attempt.winner.model_dump(), "tx_id": lie})
     [found] = bad(observed, winner_of(observed))
     assert found == wording
-
-
-def test_the_known_service_certificate_detects_a_forged_winner(wording) -> None:
-    """Anyone who can write the status can name another service. The member's own certificate reveals this."""
-    observed = observe(phases.awaiting_members())
-    node, mine, others = winner_of(observed), generate_operator_member("mine"), generate_operator_member("others")
-    key = key_fingerprint(mine.certificate_pem)
-    node_answers = {node: replace(observed.node_answers[node], previous_identity_key=key)}
-    attempt = observed.network.status.attempt
-    assert attempt is not None
-    attempt.base_service = key
-
-    def against(known: str) -> list[str]:
-        found = check(observed.network, expected_service(observed.network), node, node_answers, KnownService(known))
-        return [one.what for one in found if one.finding is ServiceFinding.BAD]
-
-    assert against(mine.certificate_pem) == []
-    [found] = against(others.certificate_pem)
-    assert re.sub("[0-9a-f]{8,}", "<key>", found) == wording
 
 
 def test_members_see_the_approved_data_loss(wording) -> None:

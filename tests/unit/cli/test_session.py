@@ -7,11 +7,11 @@ from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.service import Expected
-from ccf_operator.cli.session import Session
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases
 from unit.cli.phases import observe
+from unit.cli.sessions import cluster_session
 
 SERVICE = generate_operator_member("service").certificate_pem
 
@@ -28,7 +28,7 @@ async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, ex
     answer = httpx.Response(status, json={"error": {"code": code, "message": "no response was received"}})
     client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
     expected = Expected(SERVICE, key_fingerprint(SERVICE))
-    session = Session(observe(phases.awaiting_members()).network, expected, "bank-0", {}, (), client)
+    session = cluster_session(observe(phases.awaiting_members()).network, expected, client=client)
     with pytest.raises(Failure) as failed:
         await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
     assert failed.value.code is exit_code

@@ -16,8 +16,8 @@ from ccf_operator.cli import recovery_plan
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network, from_objects
+from ccf_operator.cli.node_changes import node_changes
 from ccf_operator.cli.proposal_check import require_viable_joiners
-from ccf_operator.cli.proposal_messages import node_changes
 from ccf_operator.cli.rollout import abort_patch, describe
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.service import require_members_requested

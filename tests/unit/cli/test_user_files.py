@@ -21,6 +21,7 @@ from ccf_operator.cli import identity, terminal
 from ccf_operator.cli.app import run
 from ccf_operator.cli.commands import external
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.manifest_file import read_objects
 from ccf_operator.cli.offline_signing import UnsignedMessage, load, read_signature
 from ccf_operator.cli.options import Format, ServiceOptions
@@ -29,6 +30,7 @@ from ccf_operator.cli.proposal_check import proposal_problem
 from ccf_operator.cli.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.service import expected_service
 from ccf_operator.cli.signing import Then
+from ccf_operator.cli.target import Target
 from ccf_operator.model import limits
 from saved_forms import certificate_for, private_pem, saved_pem, saved_text, seeded
 from unit.cli import phases
@@ -189,7 +191,7 @@ def test_prepare_quotes_its_commands_and_stores_no_private_key(tmp_path, capsys)
     certificate = identity.parse_certificate(CERTIFICATE + PRIVATE, "both.pem")
     unsigned = UnsignedMessage("bank", None, certificate, "Title", messages.withdrawal("ab12", 1), Then.NOTHING)
     file = tmp_path / "Zoe's vote"
-    external._save(terminal.console(), unsigned, file, ServiceOptions())
+    external._save(terminal.console(), Target(Kubectl(), "bank"), unsigned, file, ServiceOptions())
     signing, finishing = map(shlex.split, capsys.readouterr().out.splitlines()[-2:])
     assert signing[-2:] == [f"{file}.sig", f"{file}.tbs"]
     assert finishing[-3:] == [str(file), "--signature", f"{file}.sig"]

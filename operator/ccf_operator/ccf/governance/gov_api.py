@@ -10,12 +10,14 @@ import asyncio
 import ssl
 import time
 from collections.abc import Callable, Sequence
+from contextlib import aclosing
 from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cached_property
+from functools import cached_property, lru_cache
 from http import HTTPStatus
 from types import TracebackType
 from typing import Any, Self
+from urllib.parse import urlencode
 
 import httpcore
 import httpx
@@ -53,6 +55,7 @@ from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
 from ccf_operator.model import limits
 from ccf_operator.model.text import printable_line
+from ccf_operator.model.tls import without_strict_profile
 
 __all__ = [
     "NO",
@@ -242,6 +245,8 @@ class Answer:
     status: int
     body: Any
     transaction_id: str | None
+    content: bytes = field(default=b"", repr=False, compare=False)
+    """The body as it was received."""
 
 
 _NO_ANSWER = (
@@ -251,6 +256,9 @@ _NO_ANSWER = (
     httpcore.TimeoutException,
     OSError,
 )
+_HEADERS = {"accept": "*/*", "accept-encoding": "identity", "connection": "close", "user-agent": "ccf-operator"}
+_parse_url = lru_cache(maxsize=64)(httpx.URL)
+"""Parsing is slow, and a client that polls requests the same URLs each time."""
 
 
 class GovernanceClient:
@@ -259,16 +267,16 @@ class GovernanceClient:
     `address` is "host:port". The node must present a certificate for `server_name` (by default, the host of `address`)
     that chains to `trusted`. `trusted` is the PEM service certificate for the Service-endorsed interface, or the node's
     own certificate for the Node-endorsed one. A custom `transport` does its own peer verification instead
-    (`ccf.pinned_tls`), and its errors propagate.
+    (`ccf.pinned_tls`), and its errors propagate. `trusted` can then be None.
 
-    `now` returns the Unix time for the `created_at` of messages. Every request uses a new connection, because CCF binds
-    a connection to a view (CCF facts §1).
+    `now` returns the Unix time for the `created_at` of messages. By default, every request uses a new connection,
+    because CCF binds a connection to a view (CCF facts §1).
     """
 
     def __init__(
         self,
         address: str,
-        trusted: str,
+        trusted: str | None,
         *,
         server_name: str | None = None,
         timeout: float = 10.0,
@@ -276,16 +284,13 @@ class GovernanceClient:
         now: Callable[[], float] = time.time,
         transport: httpx.AsyncBaseTransport | None = None,
     ) -> None:
-        self._http = httpx.AsyncClient(
-            base_url=f"https://{address}",
-            verify=ssl.create_default_context(cadata=trusted),
-            transport=transport,
-            timeout=timeout,
-            headers={"connection": "close", "accept-encoding": "identity"},
-            trust_env=False,
-            limits=httpx.Limits(max_keepalive_connections=0),
-        )
-        self._extensions = {} if server_name is None else {"sni_hostname": server_name}
+        # Requests go straight to the transport. `httpx.AsyncClient` would add cookies, redirects and authentication,
+        # which cost CPU time although CCF needs none of them.
+        self._transport = transport or _verifying_transport(trusted)
+        self._origin = f"https://{address}"
+        self._extensions: dict[str, Any] = {"timeout": httpx.Timeout(timeout).as_dict()}
+        if server_name is not None:
+            self._extensions["sni_hostname"] = server_name
         self._poll_interval = poll_interval
         self._now = now
 
@@ -298,7 +303,7 @@ class GovernanceClient:
         await self.close()
 
     async def close(self) -> None:
-        await self._http.aclose()
+        await self._transport.aclose()
 
     async def send(self, message: Message) -> Any:
         """POST a signed message and return the JSON of the reply, or None if it is empty. Raises GovernanceError."""
@@ -306,13 +311,16 @@ class GovernanceClient:
 
     async def post(self, message: Message) -> Answer:
         """POST a signed message and return the reply with the transaction that it wrote. Raises GovernanceError."""
-        headers = {"content-type": "application/cose"}
-        return await self._ask("POST", message.path, content=message.body, headers=headers)
+        return await self._ask("POST", message.path, content=message.body)
 
     async def get(self, path: str) -> Any:
         """GET a public path, such as "/gov/service/info", and return its JSON. Raises GovernanceError."""
-        parameters = {"api-version": GOVERNANCE_API} if path.startswith("/gov/") else {}
-        return (await self._ask("GET", path, params=parameters)).body
+        return (await self.read(path)).body
+
+    async def read(self, path: str, **query: str) -> Answer:
+        """GET a public path with query parameters, and return the whole response. Raises GovernanceError."""
+        version = {"api-version": GOVERNANCE_API} if path.startswith("/gov/") else {}
+        return await self._ask("GET", path, params=version | query)
 
     async def activate(self, member: Member, *, commit_timeout: float = 30.0) -> None:
         """Activate `member` by acknowledging the current state, and wait for the commit."""
@@ -398,28 +406,42 @@ class GovernanceClient:
     def _created_at(self) -> int:
         return int(self._now())
 
-    async def _ask(self, method: str, path: str, **arguments: Any) -> Answer:
-        request = f"{method} {path.partition('?')[0]}"
+    async def _ask(
+        self, method: str, path: str, *, params: dict[str, str] | None = None, content: bytes | None = None
+    ) -> Answer:
+        target, _, query = path.partition("?")
+        request, query = f"{method} {target}", query if params is None else urlencode(params)
+        url = _parse_url(f"{self._origin}/{target.lstrip('/')}{'?' if query else ''}{query}")
+        headers = _HEADERS if content is None else {**_HEADERS, "content-type": "application/cose"}
+        outgoing = httpx.Request(method, url, headers=headers, content=content, extensions=self._extensions)
         try:
-            async with self._http.stream(method, path, extensions=dict(self._extensions), **arguments) as response:
+            async with aclosing(await self._transport.handle_async_request(outgoing)) as response:
                 # CCF never compresses, and a small compressed piece can expand past any limit before it is counted.
                 if response.headers.get("content-encoding", "identity").lower() != "identity":
                     raise AnswerRejected(request, "the answer is compressed, which the client did not request")
-                body = _json(await _content(response, _limit(path)))
+                content = await _content(response, response_limit(path))
+                body = _json(content)
         except limits.LimitExceeded as error:
             raise AnswerRejected(request, str(error)) from error
         except _NO_ANSWER as error:
             raise GovernanceError(request, 0, type(error).__name__, str(error) or "no answer") from error
         if not response.is_success:
             raise _refusal(request, response.status_code, body)
-        return Answer(response.status_code, body, response.headers.get("x-ms-ccf-transaction-id"))
+        return Answer(response.status_code, body, response.headers.get("x-ms-ccf-transaction-id"), content)
+
+
+def _verifying_transport(trusted: str | None) -> httpx.AsyncBaseTransport:
+    # Without a certificate, the context trusts no peer.
+    context = ssl.create_default_context(cadata=trusted) if trusted else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    no_reuse = httpx.Limits(max_keepalive_connections=0)
+    return httpx.AsyncHTTPTransport(verify=without_strict_profile(context), trust_env=False, limits=no_reuse)
 
 
 def _proposal(answer: Answer) -> Proposal:
     return Proposal(*parse_proposal_reply(answer.body), answer.transaction_id)
 
 
-def _limit(path: str) -> limits.Limit:
+def response_limit(path: str) -> limits.Limit:
     """Return the size limit for the response to a request for `path`.
 
     The actions of a proposal have their own limit, because a member must be able to read any proposal that another

@@ -125,8 +125,13 @@ def decrypt_share(encryption_key_pem: str, encrypted_share: str) -> bytes:
     key = load_pem_private_key(encryption_key_pem.encode(), None)
     if not isinstance(key, RSAPrivateKey):
         raise ValueError("the encryption key is not RSA")
+    return decrypt_share_with(key, base64.b64decode(encrypted_share))
+
+
+def decrypt_share_with(key: RSAPrivateKey, encrypted_share: bytes) -> bytes:
+    """Decrypt a share with a key that is already loaded. Raises ValueError if it was encrypted for another key."""
     sha256 = hashes.SHA256()
-    return key.decrypt(base64.b64decode(encrypted_share), padding.OAEP(padding.MGF1(sha256), sha256, None))
+    return key.decrypt(encrypted_share, padding.OAEP(padding.MGF1(sha256), sha256, None))
 
 
 def _path(path: str) -> str:

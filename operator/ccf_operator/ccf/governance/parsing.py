@@ -61,6 +61,21 @@ class _StateDigest:
     digest: Annotated[str, key("stateDigest")]
 
 
+@dataclass
+class _SnpJoinPolicy:
+    host_data: Annotated[dict[str, Any], key("hostData")]
+
+
+@dataclass
+class _JoinPolicy:
+    snp: _SnpJoinPolicy
+
+
+def parse_snp_host_data(body: object) -> frozenset[str]:
+    """Return the allowed SEV-SNP host data, in lower case, from `GET /gov/service/join-policy`."""
+    return frozenset(one.lower() for one in parse(_JoinPolicy, body).snp.host_data)
+
+
 def parse_members(body: object) -> tuple[MemberState, ...]:
     """Parse the response to `GET /gov/service/members`."""
     return parse(_Members, body).value

@@ -6,7 +6,7 @@ CCF's list of proposals includes neither the actions nor the members who voted, 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Protocol
 
@@ -83,17 +83,43 @@ async def ask_governance(
     Nothing is sent until the peer proves the expected node ID. A faulty node never causes an exception. The result
     omits what could not be read, and `problem` gives the reason.
     """
+    return await _ask(_read_incrementally, host, port, expected_node_id, timeout, pool)
+
+
+async def ask_join_policy(
+    host: str,
+    port: int,
+    *,
+    expected_node_id: str,
+    timeout: float = 2.0,  # noqa: ASYNC109 — a timeout is reported in the result
+) -> GovernanceState:
+    """Read only the allowed SEV-SNP host data, in the same way as `ask_governance`."""
+    return await _ask(_read_join_policy, host, port, expected_node_id, timeout, NO_REUSE)
+
+
+async def _ask(
+    read: Callable[[Records], AsyncIterator[GovernanceState]],
+    host: str,
+    port: int,
+    expected_node_id: str,
+    seconds: float,
+    pool: ConnectionPool,
+) -> GovernanceState:
     state = GovernanceState()
     try:
         with pool.connection(host, port, PeerIdentity(expected_node_id)) as connection:
             node = _Node(connection)
-            async with asyncio.timeout(timeout):
-                async for partial in _read_incrementally(node):
+            async with asyncio.timeout(seconds):
+                async for partial in read(node):
                     state = partial
     except (RequestFailed, response_parsing.Unreadable, TimeoutError, UnexpectedNodeId, *CONNECTION_FAILURES) as error:
-        failure = node.failure(error, timeout)
+        failure = node.failure(error, seconds)
         return replace(state, problem=str(failure), unusable=(failure, *state.unusable))
     return state
+
+
+async def _read_join_policy(records: Records) -> AsyncIterator[GovernanceState]:
+    yield GovernanceState(snp_host_data=parsing.parse_snp_host_data(await records.get("/gov/service/join-policy")))
 
 
 async def _read_incrementally(records: Records) -> AsyncIterator[GovernanceState]:

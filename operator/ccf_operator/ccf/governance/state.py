@@ -33,6 +33,7 @@ class MemberState:
     recovers: Annotated[_IsPresent, key("publicEncryptionKey")]
     recovery_role: Annotated[str | None, key("recoveryRole")] = None
     data: Annotated[object | None, key("memberData")] = None
+    encryption_key: Annotated[str | None, key("publicEncryptionKey")] = None
 
 
 @dataclass(frozen=True)
@@ -70,5 +71,7 @@ class GovernanceState:
     proposals: tuple[ProposalState, ...] = ()
     problem: str = ""
     service_status: str | None = None
+    snp_host_data: frozenset[str] = frozenset()
+    """The SEV-SNP host data with which nodes can join. Only `ask_join_policy` reads it."""
     unusable: tuple[UnusableAnswer, ...] = ()
     """The failed request that stopped the poll, if any, and each enum value that this operator does not know."""

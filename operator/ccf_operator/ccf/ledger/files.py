@@ -13,6 +13,8 @@ from pathlib import Path
 
 _NAME = re.compile(r"ledger_(?P<first>\d+)(?:-(?P<last>\d+))?(?P<committed>\.committed)?(?P<recovery>\.recovery)?")
 RECOVERY_SUFFIX = ".recovery"
+SNAPSHOT_NAME = re.compile(r"snapshot_(?P<seqno>\d+)_(?P<evidence>\d+)\.committed")
+"""The name of a complete snapshot. It is here so that the plugin can check it without loading the ledger reader."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Verifies the receipt at the end of a snapshot, which proves that an entry is in the ledger.
+"""Verifies a receipt from a snapshot or a node, which proves that an entry is in the ledger.
 
 The digests of the entry's parts form a leaf of the Merkle tree, and the sibling digests on its path lead to the signed
 root. A node signs a JSON receipt (up to 7.0.0-dev11), and the service signs a COSE receipt (later releases). A node
@@ -42,21 +42,31 @@ def verify_receipt(receipt: bytes, claims: bytes, service: str | None) -> None:
     `service` is the certificate (PEM) of the service that signed the receipt or endorsed the signing node, or None if
     it is unknown. Raises BadReceipt.
     """
+    _verify(receipt, claims, service)
+
+
+def proven_transaction(receipt: bytes, service: str) -> TxID:
+    """Return the transaction that a receipt proves for the service with this certificate (PEM). Raises BadReceipt."""
+    if not isinstance(load_certificate(service).public_key(), ec.EllipticCurvePublicKey):
+        raise BadReceipt("the service key is not an elliptic curve key")
+    return _verify(receipt, None, service)
+
+
+def _verify(receipt: bytes, claims: bytes | None, service: str | None) -> TxID:
     try:
         if receipt.startswith(b"{"):
-            _verify_json(json.loads(receipt), claims, service)
-        else:
-            _verify_cose(receipt, claims, service)
+            return _verify_json(json.loads(receipt), claims, service)
+        return _verify_cose(receipt, claims, service)
     except (ValueError, KeyError, IndexError, TypeError, AttributeError, RecursionError, BadSignature) as error:
         raise BadReceipt(f"the receipt is invalid: {error!r}") from error
 
 
-def _verify_json(receipt: dict[str, Any], claims: bytes, service: str | None) -> None:
+def _verify_json(receipt: dict[str, Any], claims: bytes | None, service: str | None) -> TxID:
     parts = receipt["leaf_components"]
     path = [(side == "left", bytes.fromhex(digest)) for step in receipt["proof"] for side, digest in step.items()]
     evidence = parts["commit_evidence"]
     root = _root(bytes.fromhex(parts["write_set_digest"]), evidence, bytes.fromhex(parts["claims_digest"]), path)
-    _require(parts["claims_digest"] == claims.hex(), "the claims digest does not match")
+    _require(claims is None or parts["claims_digest"] == claims.hex(), "the claims digest does not match")
     verify_signature(
         Signature(
             tx_id=_entry(evidence),
@@ -68,36 +78,40 @@ def _verify_json(receipt: dict[str, Any], claims: bytes, service: str | None) ->
     )
     node = load_certificate(receipt["cert"]).public_bytes(Encoding.DER)
     _require(service is None or endorsed_by(node, service), "a node of another service signed the receipt")
+    return _entry(evidence)
 
 
-def _verify_cose(receipt: bytes, claims: bytes, service: str | None) -> None:
+def _verify_cose(receipt: bytes, claims: bytes | None, service: str | None) -> TxID:
     message = read_sign1(receipt)
     _require(message.header[_TREE] == _CCF_LEDGER, "the receipt is not for a CCF ledger")
     _require(message.payload is None, "the receipt has an attached payload")
-    roots = {_root_of_proof(decode(proof), claims) for proof in message.unprotected[_PROOFS][_INCLUSION]}
+    proofs = [decode(proof) for proof in message.unprotected[_PROOFS][_INCLUSION]]
+    roots = {_root_of_proof(proof, claims) for proof in proofs}
     _require(len(roots) == 1, f"the receipt proves {len(roots)} roots instead of one")
+    entry = _entry(proofs[0][_LEAF][1])
     if service is None:
-        return
+        return entry
     key = load_certificate(service).public_key()
     _require(message.header[_KEY_ID] == key_fingerprint(service).encode(), "another service signed the receipt")
     if not isinstance(key, ec.EllipticCurvePublicKey):
-        return  # this release cannot verify other key types
+        return entry  # this release cannot verify other key types
     _require(
         is_signed_by(key, ToSign(message.protected, roots.pop()), message.signature),
         "the service did not sign the root of the receipt",
     )
+    return entry
 
 
-def _root_of_proof(proof: Any, claims: bytes) -> bytes:
+def _root_of_proof(proof: Any, claims: bytes | None) -> bytes:
     write_set, evidence, claimed = proof[_LEAF]
-    _require(claimed == claims, "the claims digest does not match")
+    _require(claims is None or claimed == claims, "the claims digest does not match")
     _entry(evidence)
     return _root(write_set, evidence, claimed, proof[_PATH])
 
 
 def _root(write_set: bytes, evidence: str, claims: bytes, path: Iterable[tuple[bool, bytes]]) -> bytes:
     """Compute the Merkle root for an entry. Each step of `path` has a sibling digest and whether it is on the left."""
-    _require(len(write_set) == _DIGEST, "a digest has the wrong length")
+    _require(len(write_set) == len(claims) == _DIGEST, "a digest has the wrong length")
     found = sha256(write_set + sha256(evidence.encode()).digest() + claims).digest()
     for on_left, sibling in path:
         _require(len(sibling) == _DIGEST, "a digest has the wrong length")

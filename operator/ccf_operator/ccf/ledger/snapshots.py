@@ -13,12 +13,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, LedgerFile, chain
 from ccf_operator.ccf.ledger.receipts import BadReceipt, verify_receipt
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.model.limits import SNAPSHOT_RECEIPT
 
-_NAME = re.compile(r"snapshot_(?P<seqno>\d+)_(?P<evidence>\d+)\.committed")
 _UNFINISHED = re.compile(r"\.?snapshot_\d+_(?P<evidence>\d+)(\.committed\.part)?")
 _HEADER = 8
 _PIECE = 1 << 20
@@ -36,7 +35,7 @@ class SnapshotFile:
 
 def snapshot_file(path: Path) -> SnapshotFile | None:
     """Parse a file name. Return None if it is not the name of a complete snapshot."""
-    match = _NAME.fullmatch(path.name)
+    match = SNAPSHOT_NAME.fullmatch(path.name)
     return SnapshotFile(path, int(match["seqno"]), int(match["evidence"])) if match is not None else None
 
 

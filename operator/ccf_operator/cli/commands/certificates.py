@@ -6,16 +6,21 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from typing import Annotated
 
 from rich.text import Text
 
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.answer_fields import key
+from ccf_operator.ccf.response_parsing import parse
+from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.options import Format, Output, on_service
 from ccf_operator.cli.output import Commands, Rows, print_sections, titled, write
+from ccf_operator.cli.target import Target
 from ccf_operator.cli.terminal import console
+from ccf_operator.cli.url_access import open_url_session
 from ccf_operator.domain.governance.certificates import describe_renewal_delays, operator_renews
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model.command_lines import plugin_command
@@ -34,11 +39,19 @@ class CertificateEnd:
         return {"of": self.of, "expiresAt": f"{self.at:%Y-%m-%dT%H:%M:%SZ}"}
 
 
-@on_cluster
-async def certificates(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT) -> None:
+@on_service
+async def certificates(target: Target, output: Output = Format.TEXT) -> None:
     """Show when certificates expire and who renews them."""
-    status = (await load(kubectl, name)).status
-    found = list(certificate_ends(status))
+    name = target.label
+    if target.url is None:
+        status = (await load(target.kubectl, name)).status
+        found, renewal = list(certificate_ends(status)), _describe_renewal(status, name)
+    else:
+        async with open_url_session(target) as session:
+            found = [CertificateEnd("service", expires_at(session.expected.certificate))]
+            found += await session.read("/gov/service/nodes", _node_certificate_ends)
+            command = Commands(((session.access.command("renew"), ""),))
+        renewal = [Text("Unless the operator renews the certificates, each member runs:", style="dim"), command]
     if not found:
         why = "The operator has not recorded any certificates for this network yet."
         raise Failure(Exit.NOT_NOW, why, f"To see the state of the network, run: {plugin_command('status', name)}")
@@ -50,7 +63,7 @@ async def certificates(kubectl: Kubectl, name: NetworkName, output: Output = For
     for one in found:
         days = (one.at - now).days
         rows.add(one.of, f"{one.at:%Y-%m-%d %H:%M} UTC", Text(str(days), style="bad" if one.at <= now else ""))
-    print_sections(console(), titled("Certificates", rows, *_describe_renewal(status, name)))
+    print_sections(console(), titled("Certificates", rows, *renewal))
 
 
 def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
@@ -60,6 +73,28 @@ def certificate_ends(status: NetworkStatus) -> Iterator[CertificateEnd]:
     for record in status.nodes:
         if record.ended is None and record.certificate_expires_at is not None:
             yield CertificateEnd(record.name, record.certificate_expires_at)
+
+
+@dataclass(frozen=True)
+class _Node:
+    node_id: Annotated[str, key("nodeId")]
+    status: str
+    certificate: str | None = None
+
+
+@dataclass(frozen=True)
+class _Nodes:
+    value: tuple[_Node, ...]
+
+
+def _node_certificate_ends(body: object) -> list[CertificateEnd]:
+    """Parse the response to `GET /gov/service/nodes`. A trusted node without a valid certificate is left out."""
+    found = []
+    for node in parse(_Nodes, body).value:
+        if node.status == NodeStatus.TRUSTED:
+            with suppress(BadCertificate):
+                found.append(CertificateEnd(node.node_id, expires_at(node.certificate or "")))
+    return found
 
 
 def _describe_renewal(status: NetworkStatus, name: str) -> list[Text | Commands]:

@@ -9,7 +9,8 @@ import typer
 from rich.console import RenderableType
 from rich.text import Text
 
-from ccf_operator.ccf.versions.releases import NEWEST, support
+from ccf_operator.ccf.response_parsing import parse_version
+from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli import completion_words
 from ccf_operator.cli.constitution.sample_service import make_sample
@@ -17,10 +18,13 @@ from ccf_operator.cli.constitution.trial import Finding, Verdict, try_constituti
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, Output, on_cluster
+from ccf_operator.cli.options import Format, Output, Url, checked_url, on_cluster
 from ccf_operator.cli.output import Rows, marked, print_sections, titled, write
+from ccf_operator.cli.target import Target
 from ccf_operator.cli.terminal import console
+from ccf_operator.cli.url_access import open_url_session
 from ccf_operator.cli.user_files import read_text
+from ccf_operator.cli.version_option import supported_version
 from ccf_operator.model import limits
 from ccf_operator.model.plurals import counted
 
@@ -46,7 +50,12 @@ _MARKS = {Verdict.WORKS: Text("✓", "good"), Verdict.DOUBTFUL: Text("!", "warn"
 @constitution.command("check")
 @on_cluster
 async def check(
-    kubectl: Kubectl, files: Files, ccf_version: Wanted = None, network: Running = None, output: Output = Format.TEXT
+    kubectl: Kubectl,
+    files: Files,
+    ccf_version: Wanted = None,
+    network: Running = None,
+    url: Url = None,
+    output: Output = Format.TEXT,
 ) -> None:
     """Report the actions that would fail with a constitution.
 
@@ -54,10 +63,12 @@ async def check(
     member commands propose, and the actions that must be refused during a recovery.
 
     A '!' marks a result that may be intentional or an action that cannot be tested. It does not count as a failure.
-    Without --ccf-version or --network, the command uses the newest CCF version that the plugin knows.
+    Without --ccf-version, --network or --url, the command uses the newest CCF version that the plugin knows.
     """
     source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in files)
-    version = await _version(kubectl, ccf_version, network)
+    if url is not None:
+        url = checked_url(url, [*kubectl.flags, *(["--network"] if network is not None else [])])
+    version = await _version(kubectl, ccf_version, network, url)
     findings = try_constitution(source, version, make_sample())
     failing = sum(one.verdict is Verdict.FAILS for one in findings)
     if output is Format.TEXT:
@@ -72,22 +83,17 @@ async def check(
         )
 
 
-async def _version(kubectl: Kubectl, wanted: str | None, network: str | None) -> CCFVersion:
+async def _version(kubectl: Kubectl, wanted: str | None, network: str | None, url: str | None) -> CCFVersion:
     """Return the CCF version to test against. If a network runs several versions, return the newest."""
     if wanted is not None:
+        return supported_version(wanted)
+    if url is not None:
+        async with open_url_session(Target(kubectl, None, url)) as session:
+            text = await session.read("/node/version", parse_version)
         try:
-            version = CCFVersion.parse(wanted)
+            return CCFVersion.parse(text)
         except ValueError as error:
-            raise Failure(
-                Exit.USAGE, str(error), f"Specify a version with three numbers, for example: --ccf-version {NEWEST}"
-            ) from error
-        if not support(version).runs:
-            raise Failure(
-                Exit.USAGE,
-                f"The plugin does not support CCF {version}.",
-                f"Specify a supported version. The newest is {NEWEST}.",
-            )
-        return version
+            raise Failure(Exit.REFUSED, str(error), "Specify the version with --ccf-version.") from error
     if network is None:
         return NEWEST
     reported = [

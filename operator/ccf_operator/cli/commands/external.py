@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -11,30 +12,34 @@ from rich.console import Console
 from rich.text import Text
 
 from ccf_operator.cli import confirmation, member_actions, proposal_messages
-from ccf_operator.cli.commands import members
 from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId, Show
 from ccf_operator.cli.connectivity import Route
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.identity import load_certificate
-from ccf_operator.cli.kubectl import Kubectl
+from ccf_operator.cli.member_checks import with_opening_checks
+from ccf_operator.cli.member_session import require_allowed, session_of
 from ccf_operator.cli.offline_signing import UnsignedMessage, load, read_signature, tbs_path
 from ccf_operator.cli.options import (
+    AcceptFailed,
+    AttestationOptions,
     Connectivity,
     DecryptedShare,
     EncryptionKey,
     Format,
     Known,
     KnownTxID,
-    NetworkName,
     Output,
     PreparingOptions,
+    RemoveNodes,
     ServiceOptions,
-    on_cluster,
+    TrustNodes,
+    Witness,
+    on_service,
 )
 from ccf_operator.cli.output import message_console, write
-from ccf_operator.cli.share_report import report_share
+from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.signing import Then, document, follow_up
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.cli.target import Target
 
 prepare = typer.Typer(
     no_args_is_help=True,
@@ -55,87 +60,112 @@ Signature = Annotated[
 
 
 @prepare.command("ack")
-@on_cluster
-async def ack(kubectl: Kubectl, name: NetworkName, preparing: PreparingOptions, service: ServiceOptions) -> None:
+@on_service
+async def ack(target: Target, preparing: PreparingOptions, service: ServiceOptions) -> None:
     """Acknowledge the service state to become an active member.
 
     This requires two signatures: one to request the state digest, and one to acknowledge it.
     """
-    await _prepare(kubectl, name, member_actions.build_ack, confirmation.show_service, preparing, service)
+    await _prepare(target, member_actions.build_ack, confirmation.show_service, preparing, service)
 
 
 @prepare.command("open")
-@on_cluster
-async def open_(kubectl: Kubectl, name: NetworkName, preparing: PreparingOptions, service: ServiceOptions) -> None:
+@on_service
+async def open_(
+    target: Target,
+    preparing: PreparingOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+) -> None:
     """Vote to open a new or recovered service.
 
     If you are the first member, this requires two signatures: one for the proposal, and one for your vote.
     """
-    await _prepare(kubectl, name, proposal_messages.open_service, confirmation.show_service, preparing, service)
+    policy = PolicyCheck.load(attesting)
+    await _prepare(
+        target, proposal_messages.open_service, confirmation.show_service, preparing, service, policy, opens=True
+    )
 
 
 @prepare.command("propose")
-@on_cluster
+@on_service
 async def propose(
-    kubectl: Kubectl, name: NetworkName, file: ProposalFile, preparing: PreparingOptions, service: ServiceOptions
+    target: Target,
+    file: ProposalFile,
+    preparing: PreparingOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
 ) -> None:
     """Submit a proposal from a file and vote for it.
 
     This requires two signatures: one for the proposal, and one for your vote.
     """
+    target = target.with_nodes(trust_nodes)
+    policy = PolicyCheck.load(attesting)
     build = member_actions.build_proposal(file)
-    await _prepare(kubectl, name, build, confirmation.show_service_summary, preparing, service)
+    await _prepare(target, build, confirmation.show_service_summary, preparing, service, policy)
 
 
 @prepare.command("vote")
-@on_cluster
+@on_service
 async def vote(
-    kubectl: Kubectl,
-    name: NetworkName,
+    target: Target,
     proposal_id: ProposalId,
     choice: Choice,
     preparing: PreparingOptions,
     service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
 ) -> None:
     """Vote on a proposal."""
+    target = target.with_nodes(trust_nodes)
+    policy = PolicyCheck.load(attesting)
     build = member_actions.build_vote(proposal_id, choice)
-    await _prepare(kubectl, name, build, confirmation.show_service_summary, preparing, service)
+    await _prepare(target, build, confirmation.show_service_summary, preparing, service, policy)
 
 
 @prepare.command("withdraw")
-@on_cluster
+@on_service
 async def withdraw(
-    kubectl: Kubectl, name: NetworkName, proposal_id: ProposalId, preparing: PreparingOptions, service: ServiceOptions
+    target: Target, proposal_id: ProposalId, preparing: PreparingOptions, service: ServiceOptions
 ) -> None:
     """Withdraw your own open proposal."""
     build = member_actions.build_withdrawal(proposal_id)
-    await _prepare(kubectl, name, build, confirmation.show_service_summary, preparing, service)
+    await _prepare(target, build, confirmation.show_service_summary, preparing, service)
 
 
 @prepare.command("trust")
-@on_cluster
-async def trust(kubectl: Kubectl, name: NetworkName, preparing: PreparingOptions, service: ServiceOptions) -> None:
+@on_service
+async def trust(
+    target: Target,
+    preparing: PreparingOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
+    remove_nodes: RemoveNodes = None,
+) -> None:
     """Vote to trust new nodes and remove terminated nodes."""
-    await _prepare(kubectl, name, member_actions.build_trust, confirmation.show_service_summary, preparing, service)
+    target = target.with_nodes(trust_nodes, remove_nodes)
+    policy = PolicyCheck.load(attesting)
+    await _prepare(target, member_actions.build_trust, confirmation.show_service_summary, preparing, service, policy)
 
 
 @prepare.command("renew")
-@on_cluster
-async def renew(
-    kubectl: Kubectl, name: NetworkName, preparing: PreparingOptions, service: ServiceOptions, days: Days = None
-) -> None:
+@on_service
+async def renew(target: Target, preparing: PreparingOptions, service: ServiceOptions, days: Days = None) -> None:
     """Vote to renew the service and node certificates."""
     build = member_actions.build_renewal(days)
-    await _prepare(kubectl, name, build, confirmation.show_service_summary, preparing, service)
+    await _prepare(target, build, confirmation.show_service_summary, preparing, service)
 
 
 @prepare.command("submit-share")
-@on_cluster
+@on_service
 async def submit_share(
-    kubectl: Kubectl,
-    name: NetworkName,
+    target: Target,
     preparing: PreparingOptions,
     service: ServiceOptions,
+    attesting: AttestationOptions,
     enc_key: EncryptionKey = None,
     share: DecryptedShare = None,
 ) -> None:
@@ -143,36 +173,58 @@ async def submit_share(
 
     The prepared files contain your unencrypted share. 'finish' deletes them after it submits the share.
     """
-    build = member_actions.build_share(enc_key, share)
-    await _prepare(kubectl, name, build, confirmation.show_service, preparing, service)
+    policy = PolicyCheck.load(attesting)
+    build = member_actions.build_share(enc_key, share, policy)
+    await _prepare(target, build, confirmation.show_service, preparing, service, policy, opens=True)
 
 
 async def _prepare(
-    kubectl: Kubectl,
-    name: str,
+    target: Target,
     build: member_actions.Build,
     show: Show,
     preparing: PreparingOptions,
     service: ServiceOptions,
+    policy: PolicyCheck = NO_POLICY,
+    *,
+    opens: bool = False,
 ) -> None:
     certificate, form = load_certificate(preparing.cert), preparing.output
     out = message_console(form)
-    async with members.session_of(kubectl, name, service) as session:
+    async with session_of(target, service, signs=True) as connected:
+        session = await with_opening_checks(connected, policy.policy) if opens else connected
         show(out, session)
         request = await build(session, certificate.member_id)
+        if not isinstance(request, str):
+            await require_allowed(session, request.request, policy, out, has_opening_checks=opens)
     if isinstance(request, str):
-        out.print(request)
+        out.print(request, soft_wrap=True)
         if form is not Format.TEXT:
-            write(document(name, certificate.member_id, [], request), form)
+            write(document(target.name, certificate.member_id, [], request), form)
         return
     confirmation.show_request(out, request, certificate.member_id)
-    unsigned = UnsignedMessage(name, service.node, certificate, request.title, request.request, request.then)
-    files = _save(out, unsigned, preparing.out, service)
+    unsigned = UnsignedMessage(
+        target.label,
+        service.node,
+        certificate,
+        request.title,
+        request.request,
+        request.then,
+        policy.is_enabled,
+        session.expected.key if target.url is not None else None,
+    )
+    files = _save(out, target, unsigned, preparing.out, service, policy)
     if form is not Format.TEXT:
-        write({"network": name, "member": certificate.member_id, **files}, form)
+        write({"network": target.name, "member": certificate.member_id, **files}, form)
 
 
-def _save(out: Console, unsigned: UnsignedMessage, file: Path, service: ServiceOptions) -> dict[str, Any]:
+def _save(
+    out: Console,
+    target: Target,
+    unsigned: UnsignedMessage,
+    file: Path,
+    service: ServiceOptions,
+    policy: PolicyCheck = NO_POLICY,
+) -> dict[str, Any]:
     """Write the files to sign and print the next steps. Return their paths for JSON or YAML output."""
     to_be_signed = unsigned.save(file)
     out.print(Text.assemble("Prepared message: ", (str(file), "command")), soft_wrap=True)
@@ -183,33 +235,36 @@ def _save(out: Console, unsigned: UnsignedMessage, file: Path, service: ServiceO
     signature = f"{file}.sig"
     signing = ["openssl", "dgst", f"-{unsigned.digest_name}", "-sign", "KEY", "-out", signature, str(to_be_signed)]
     out.print(f"  {shlex.join(signing)}", soft_wrap=True)
-    checks = {"--known-service": service.known_service, "--known-txid": service.known_txid}
-    flags = "".join(f" {flag} {shlex.quote(str(value))}" for flag, value in checks.items() if value is not None)
-    finishing = plugin_command("finish", unsigned.network, str(file), "--signature", signature)
-    out.print(f"  {finishing}{flags}", soft_wrap=True)
+    flags = [*service.flags, *policy.options.flags]
+    flags += [word for node in sorted(target.trust) for word in ("--trust-node", node)]
+    out.print(f"  {target.command('finish', str(file), '--signature', signature, *flags)}", soft_wrap=True)
     if unsigned.is_secret:
         out.print("Both files contain your unencrypted share. Keep them private. 'finish' deletes them.", style="warn")
     return {"file": str(file), "toBeSigned": str(to_be_signed), "digest": unsigned.digest_name}
 
 
-@on_cluster
+@on_service
 async def finish(
-    kubectl: Kubectl,
-    name: NetworkName,
+    target: Target,
     file: PreparedFile,
     signature: Signature,
+    attesting: AttestationOptions,
     output: Output = Format.TEXT,
     connectivity: Connectivity = Route.AUTO,
     known_service: Known = None,
     known_txid: KnownTxID = None,
+    witness: Witness = None,
+    accept_failed: AcceptFailed = None,
+    trust_nodes: TrustNodes = None,
 ) -> None:
     """Send a prepared message with its signature.
 
     The command checks the service again before it sends the message. If a second signature is required, it writes the
     next message to FILE-2.
     """
+    target = target.with_nodes(trust_nodes)
     unsigned, second = load(file), file.with_name(f"{file.name}-2")
-    if unsigned.network != name:
+    if target.name is not None and unsigned.service_key is None and unsigned.network != target.name:
         raise Failure(
             Exit.USAGE,
             f"File {file} was prepared for network {unsigned.network}.",
@@ -221,15 +276,30 @@ async def finish(
             f"The plugin needs to write the second message to {second}, but that file already exists.",
             "Delete or move the file.",
         )
+    policy = PolicyCheck.load(attesting)
+    if unsigned.requires_policy and not policy.is_enabled:
+        raise Failure(
+            Exit.USAGE,
+            f"File {file} was prepared with an attestation policy, so the plugin must verify the nodes again.",
+            "Add --policy FILE.",
+        )
     message, member = unsigned.sign(read_signature(signature)), unsigned.certificate.member_id
     out = message_console(output)
-    service = ServiceOptions(unsigned.node, connectivity, known_service, known_txid)
-    async with members.session_of(kubectl, name, service) as session:
+    node = unsigned.node if target.url is None else None
+    service = ServiceOptions(node, connectivity, known_service, known_txid, witness, accept_failed)
+    async with session_of(target, service, signs=True) as session:
         confirmation.show_service_summary(out, session)
-        session.require_safe()
+        if unsigned.service_key not in (None, session.expected.key):
+            raise Failure(
+                Exit.UNSAFE,
+                f"File {file} was prepared for another service than this one (key {session.expected.key[:8]}…).",
+                "Check the address or the network. If the service was replaced, start again with a new message.",
+            )
+        if unsigned.is_secret:
+            session.access.require_no_hold()
         proposal_messages.recheck_actions(session, await proposal_messages.supported_actions(session, unsigned.request))
-        done = await confirmation.deliver(out, session, unsigned.request, message)
-        await report_share(out, kubectl, session, unsigned.request, done.answer.body, member)
+        await require_allowed(session, unsigned.request, policy, out)
+        done = await confirmation.deliver(out, session, member, unsigned.request, message)
         following = follow_up(unsigned.then, member, done.answer.body, session.now())
     if unsigned.is_secret:
         for secret in (file, tbs_path(file)):
@@ -238,7 +308,7 @@ async def finish(
     left: dict[str, Any] = {}
     if following is not None:
         out.print("\nOne more signature is needed:")
-        again = UnsignedMessage(name, unsigned.node, unsigned.certificate, unsigned.title, following, Then.NOTHING)
-        left = {"next": _save(out, again, second, service)}
+        again = replace(unsigned, request=following, then=Then.NOTHING, requires_policy=policy.is_enabled)
+        left = {"next": _save(out, target, again, second, service, policy)}
     if output is not Format.TEXT:
-        write(document(name, member, [done]) | left, output)
+        write(document(target.name, member, [done]) | left, output)

@@ -7,37 +7,69 @@ from typing import Annotated
 import typer
 
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.formatting import grouped
 from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import write
+from ccf_operator.cli.options import Format, Output, on_service
+from ccf_operator.cli.output import labelled_values, print_sections, titled, write
+from ccf_operator.cli.target import Target
+from ccf_operator.cli.terminal import error_console
+from ccf_operator.cli.url_access import open_url_session, previous_identity
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate
 from ccf_operator.model.user_keys import certificate_pem
 
+_NEVER_RECOVERED = "The service has never been recovered, so it has no previous certificate."
+
 Previous = Annotated[bool, typer.Option("--previous", help="Print the certificate from before the last recovery.")]
 
 
-@on_cluster
-async def cert(kubectl: Kubectl, name: NetworkName, previous: Previous = False, output: Output = Format.TEXT) -> None:
-    """Print the service certificate (PEM) that clients trust."""
+@on_service
+async def cert(target: Target, previous: Previous = False, output: Output = Format.TEXT) -> None:
+    """Print the service certificate (PEM) that clients trust.
+
+    With --url, the command prints the certificate of whichever service responds there. Compare the fingerprint of its
+    key with the other members over a separate channel before you trust it.
+    """
+    if target.url is None:
+        pem, key = await _from_status(target.kubectl, target.label, previous)
+    else:
+        pem, key = await _from_service(target, previous)
+    if output is Format.TEXT:
+        print(pem, end="")
+    else:
+        write({"network": target.name, "certificate": pem, "key": key}, output)
+
+
+async def _from_service(target: Target, previous: bool) -> tuple[str, str]:
+    async with open_url_session(target) as session:
+        found, rows = session.expected.certificate, session.access.describe(session)
+        if previous:
+            if (earlier := await previous_identity(session)) is None:
+                raise Failure(Exit.NOT_NOW, _NEVER_RECOVERED, "Omit --previous.")
+            found = earlier.certificate
+            rows = [("Previous service key", grouped(earlier.key))]
+    out = error_console()
+    print_sections(out, titled("Service", labelled_values(rows)))
+    out.print(
+        "warning: Anyone who controls this address can present a certificate. Before you trust this one, compare the "
+        "key with the other members over a separate channel.",
+        style="warn",
+        soft_wrap=True,
+    )
+    return certificate_pem(load_certificate(found)), key_fingerprint(found)
+
+
+async def _from_status(kubectl: Kubectl, name: str, previous: bool) -> tuple[str, str]:
     service = (await load(kubectl, name)).status.service
     found = service.previous_certificate if previous else service.certificate
     if found is None:
-        why = (
-            "The service has never been recovered, so it has no previous certificate."
-            if previous
-            else "The service has not been created yet."
-        )
+        why = _NEVER_RECOVERED if previous else "The service has not been created yet."
         raise Failure(Exit.NOT_NOW, why, f"To see the state of the network, run: {plugin_command('status', name)}")
     try:
-        pem, key = certificate_pem(load_certificate(found)), key_fingerprint(found)
+        return certificate_pem(load_certificate(found)), key_fingerprint(found)
     except BadCertificate as error:
         field = f"status.service.{'previousCertificate' if previous else 'certificate'}"
         show = plugin_command("status", name)
         fix = f"Check whether the status was edited. To see the state of the network, run: {show}"
         raise Failure(Exit.UNSAFE, f"{field} of CCFNetwork {name} is not a certificate", fix) from error
-    if output is Format.TEXT:
-        print(pem, end="")
-    else:
-        write({"network": name, "certificate": pem, "key": key}, output)

@@ -5,11 +5,8 @@ Each signing command describes the message, prompts for confirmation, signs with
 
 from __future__ import annotations
 
-import base64
 import shlex
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager
-from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -19,32 +16,31 @@ from rich.text import Text
 
 from ccf_operator.ccf.states import MemberStatus, VotingState
 from ccf_operator.cli import confirmation, consortium, governance_view, member_actions, proposal_messages
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import load_certificate, load_member, load_service_certificate
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.network import load
+from ccf_operator.cli.identity import load_certificate, load_member
+from ccf_operator.cli.member_checks import with_opening_checks
+from ccf_operator.cli.member_session import require_allowed, session_of
 from ccf_operator.cli.offline_signing import write_new
 from ccf_operator.cli.options import (
+    AttestationOptions,
     Certificate,
     DecryptedShare,
     EncryptionKey,
     Format,
-    NetworkName,
     Out,
     Output,
+    RemoveNodes,
     ServiceOptions,
     SigningOptions,
-    on_cluster,
+    TrustNodes,
+    on_service,
 )
 from ccf_operator.cli.output import Rows, message_console, print_sections, titled, write
+from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.recoverability import recoverability
-from ccf_operator.cli.service import KnownService, expected_service
-from ccf_operator.cli.session import Session, open_session
-from ccf_operator.cli.share_report import report_share
+from ccf_operator.cli.session import Session
 from ccf_operator.cli.signing import document
+from ccf_operator.cli.target import Target
 from ccf_operator.cli.terminal import console
-from ccf_operator.model.command_lines import plugin_command
-from ccf_operator.model.txid import TxID
 
 Show = Callable[[Console, Session], None]
 
@@ -62,16 +58,16 @@ Days = Annotated[
 All = Annotated[bool, typer.Option("--all", "-a", help="Include proposals that are no longer open.")]
 
 
-@on_cluster
-async def members(kubectl: Kubectl, name: NetworkName, service: ServiceOptions, output: Output = Format.TEXT) -> None:
+@on_service
+async def members(target: Target, service: ServiceOptions, output: Output = Format.TEXT) -> None:
     """List the members and check that they can recover.
 
     The command warns you if the active members hold too few recovery shares, or if the absence of one member would make
     a recovery impossible.
     """
-    async with session_of(kubectl, name, service) as session:
+    async with session_of(target, service) as session:
         session.require_safe()
-        listed = await consortium.members(kubectl, session)
+        listed = await consortium.members(session)
         threshold = (await session.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
     assessment = recoverability(listed, threshold)
     if output is not Format.TEXT:
@@ -89,31 +85,33 @@ async def members(kubectl: Kubectl, name: NetworkName, service: ServiceOptions, 
     )
 
 
-@on_cluster
-async def ack(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
+@on_service
+async def ack(target: Target, signing: SigningOptions, service: ServiceOptions) -> None:
     """Acknowledge the service state to become an active member."""
-    await _sign(kubectl, name, member_actions.build_ack, confirmation.show_service, signing, service)
+    await _sign(target, member_actions.build_ack, confirmation.show_service, signing, service)
 
 
-@on_cluster
-async def open_(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
+@on_service
+async def open_(
+    target: Target, signing: SigningOptions, service: ServiceOptions, attesting: AttestationOptions
+) -> None:
     """Vote to open a new or recovered service.
 
     The command shows the service and checks the node's key, the service key, the previous service, the recovered TxID
-    and the trusted nodes. It then proposes to open the service, or votes for the same proposal from another member.
-    Members run the command one at a time until the proposal is accepted.
+    and the trusted nodes. For a recovered service, it also runs the checks of the member agent. It then proposes to
+    open the service, or votes for the same proposal from another member. Members run the command one at a time until
+    the proposal is accepted.
     """
-    await _sign(kubectl, name, proposal_messages.open_service, confirmation.show_service, signing, service)
+    policy = PolicyCheck.load(attesting)
+    await _sign(target, proposal_messages.open_service, confirmation.show_service, signing, service, policy, opens=True)
 
 
-@on_cluster
-async def proposals(
-    kubectl: Kubectl, name: NetworkName, service: ServiceOptions, every: All = False, output: Output = Format.TEXT
-) -> None:
+@on_service
+async def proposals(target: Target, service: ServiceOptions, every: All = False, output: Output = Format.TEXT) -> None:
     """List open proposals with their actions and votes."""
-    async with session_of(kubectl, name, service) as session:
+    async with session_of(target, service) as session:
         session.require_safe()
-        governance = await governance_view.read_governance(kubectl, session, *([] if every else [VotingState.OPEN]))
+        governance = await governance_view.read_governance(session, *([] if every else [VotingState.OPEN]))
     if output is not Format.TEXT:
         write([one.document(governance.people) for one in governance.ballots], output)
         return
@@ -121,77 +119,89 @@ async def proposals(
     if not governance.ballots:
         out.print("No open proposals found." if not every else "No proposals found.")
     for one in governance.ballots:
-        print_sections(
-            out,
-            governance_view.proposal_section(
-                one, governance.people, proposal_messages.names(session), session.expected
-            ),
-        )
+        print_sections(out, governance_view.proposal_section(one, governance.people, session))
 
 
-@on_cluster
+@on_service
 async def propose(
-    kubectl: Kubectl, name: NetworkName, file: ProposalFile, signing: SigningOptions, service: ServiceOptions
+    target: Target,
+    file: ProposalFile,
+    signing: SigningOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
 ) -> None:
     """Submit a proposal from a file and vote for it."""
+    target = target.with_nodes(trust_nodes)
+    policy = PolicyCheck.load(attesting)
     build = member_actions.build_proposal(file)
-    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
+    await _sign(target, build, confirmation.show_service_summary, signing, service, policy)
 
 
-@on_cluster
+@on_service
 async def vote(
-    kubectl: Kubectl,
-    name: NetworkName,
+    target: Target,
     proposal_id: ProposalId,
     choice: Choice,
     signing: SigningOptions,
     service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
 ) -> None:
     """Vote on a proposal.
 
     You cannot change your vote afterwards.
     """
+    target = target.with_nodes(trust_nodes)
+    policy = PolicyCheck.load(attesting)
     build = member_actions.build_vote(proposal_id, choice)
-    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
+    await _sign(target, build, confirmation.show_service_summary, signing, service, policy)
 
 
-@on_cluster
-async def withdraw(
-    kubectl: Kubectl, name: NetworkName, proposal_id: ProposalId, signing: SigningOptions, service: ServiceOptions
-) -> None:
+@on_service
+async def withdraw(target: Target, proposal_id: ProposalId, signing: SigningOptions, service: ServiceOptions) -> None:
     """Withdraw your own open proposal."""
     build = member_actions.build_withdrawal(proposal_id)
-    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
+    await _sign(target, build, confirmation.show_service_summary, signing, service)
 
 
-@on_cluster
-async def trust(kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions) -> None:
+@on_service
+async def trust(
+    target: Target,
+    signing: SigningOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+    trust_nodes: TrustNodes = None,
+    remove_nodes: RemoveNodes = None,
+) -> None:
     """Vote to trust new nodes and remove terminated nodes.
 
     One proposal trusts the operator's pending nodes. It also removes the nodes whose termination is proven and the
     nodes that a rollout is replacing now. The command submits that proposal if necessary and votes for it.
+
+    With --url, the plugin cannot tell which nodes these are. Name them with --trust-node and --remove-node.
     """
-    await _sign(kubectl, name, member_actions.build_trust, confirmation.show_service_summary, signing, service)
+    target = target.with_nodes(trust_nodes, remove_nodes)
+    policy = PolicyCheck.load(attesting)
+    await _sign(target, member_actions.build_trust, confirmation.show_service_summary, signing, service, policy)
 
 
-@on_cluster
-async def renew(
-    kubectl: Kubectl, name: NetworkName, signing: SigningOptions, service: ServiceOptions, days: Days = None
-) -> None:
+@on_service
+async def renew(target: Target, signing: SigningOptions, service: ServiceOptions, days: Days = None) -> None:
     """Vote to renew the service and node certificates.
 
     The command submits the proposal if necessary and votes for it. The keys do not change.
     """
     build = member_actions.build_renewal(days)
-    await _sign(kubectl, name, build, confirmation.show_service_summary, signing, service)
+    await _sign(target, build, confirmation.show_service_summary, signing, service)
 
 
-@on_cluster
+@on_service
 async def submit_share(
-    kubectl: Kubectl,
-    name: NetworkName,
+    target: Target,
     signing: SigningOptions,
     service: ServiceOptions,
+    attesting: AttestationOptions,
     enc_key: EncryptionKey = None,
     share: DecryptedShare = None,
 ) -> None:
@@ -200,23 +210,22 @@ async def submit_share(
     The recovered service needs enough shares to decrypt its ledger. The command runs the same checks as 'open', and
     sends your share to the service that the members accepted.
     """
-    build = member_actions.build_share(enc_key, share)
-    await _sign(kubectl, name, build, confirmation.show_service, signing, service)
+    policy = PolicyCheck.load(attesting)
+    build = member_actions.build_share(enc_key, share, policy)
+    await _sign(target, build, confirmation.show_service, signing, service, policy, opens=True)
 
 
-@on_cluster
-async def fetch_share(
-    kubectl: Kubectl, name: NetworkName, cert: Certificate, out: Out, service: ServiceOptions
-) -> None:
+@on_service
+async def fetch_share(target: Target, cert: Certificate, out: Out, service: ServiceOptions) -> None:
     """Download your encrypted recovery share to a file.
 
     Use this command if your encryption key is in an HSM or a key vault, and decrypt the share there.
     """
-    async with session_of(kubectl, name, service) as session:
+    async with session_of(target, service) as session:
         session.require_safe()
         member = load_certificate(cert).member_id
         encrypted = await proposal_messages.encrypted_share(session, member)
-    write_new(out, base64.b64decode(encrypted))
+    write_new(out, encrypted)
     shown = console()
     shown.print(
         f"File {out} is encrypted with your RSA key (OAEP with SHA-256, also for MGF1). Decrypt it and prepare the "
@@ -225,53 +234,38 @@ async def fetch_share(
     shown.print(
         f"  openssl pkeyutl -decrypt -inkey KEY -in {shlex.quote(str(out))} "
         "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
-        f"{plugin_command('prepare', 'submit-share', name, '--share', '-', '--out', 'submit')}",
+        f"{session.access.command('prepare submit-share', '--share', '-', '--out', 'submit')}",
         soft_wrap=True,
     )
 
 
 async def _sign(
-    kubectl: Kubectl,
-    name: str,
+    target: Target,
     build: member_actions.Build,
     show: Show,
     signing: SigningOptions,
     service: ServiceOptions,
+    policy: PolicyCheck = NO_POLICY,
+    *,
+    opens: bool = False,
 ) -> None:
     member = load_member(signing.cert, signing.key)
     out = message_console(signing.output)
-    async with session_of(kubectl, name, service) as session:
+    async with session_of(target, service, signs=True) as connected:
+        session = await with_opening_checks(connected, policy.policy) if opens else connected
         show(out, session)
         request = await build(session, member.member_id)
         if isinstance(request, str):
             nothing, done = request, []
-            out.print(request)
+            out.print(request, soft_wrap=True)
         else:
+            await require_allowed(session, request.request, policy, out, has_opening_checks=opens)
             confirmation.show_request(out, request, member.member_id)
             confirmation.confirm("Sign and send this?", "You declined, so nothing was signed.", skip_prompt=signing.yes)
-            # The network may have changed while the prompt was open.
-            if not signing.yes and (actions := await proposal_messages.supported_actions(session, request.request)):
-                network = await load(kubectl, name)
-                now = replace(session, network=network, expected=expected_service(network))
-                proposal_messages.recheck_actions(now, actions)
+            if not signing.yes:  # the network may have changed while the prompt was open
+                if actions := await proposal_messages.supported_actions(session, request.request):
+                    proposal_messages.recheck_actions(await session.access.refresh(session), actions)
+                await require_allowed(connected, request.request, policy)
             nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
-            await report_share(out, kubectl, session, request.request, done[-1].answer.body, member.member_id)
     if signing.output is not Format.TEXT:
-        write(document(name, member.member_id, done, nothing), signing.output)
-
-
-def session_of(kubectl: Kubectl, name: str, service: ServiceOptions) -> AbstractAsyncContextManager[Session]:
-    """Open a session with the node that the options select."""
-    file, tx_id = service.known_service, service.known_txid
-    pem = load_service_certificate(file) if file is not None else None
-    known = KnownService(pem, _tx_id(tx_id) if tx_id is not None else None)
-    return open_session(kubectl, name, node=service.node, connectivity=service.connectivity, known=known)
-
-
-def _tx_id(text: str) -> TxID:
-    try:
-        return TxID.parse(text)
-    except ValueError as error:
-        raise Failure(
-            Exit.USAGE, str(error), "Specify the TxID as VIEW.SEQNO, for example: --known-txid 2.1204"
-        ) from error
+        write(document(target.name, member.member_id, done, nothing), signing.output)

@@ -27,6 +27,7 @@ from ccf_operator.cli.network import Network, load
 from ccf_operator.cli.options import DecidingOptions, Format, NetworkName, Output, on_cluster
 from ccf_operator.cli.output import marked, message_console, print_sections, titled, write
 from ccf_operator.cli.terminal import console
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
@@ -69,7 +70,17 @@ async def plan(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT
         console().print(recovery_plan.render(network, result, datetime.now(UTC)), crop=False)
         return
     choices = [{"command": command, "effect": effect} for command, effect in result.choices]
-    write({**asdict(result), "choices": choices} | {"possibleLoss": list(result.possible_loss)}, output)
+    backups = _backup_fields(network)
+    write({**asdict(result), "choices": choices, "possibleLoss": list(result.possible_loss), **backups}, output)
+
+
+def _backup_fields(network: Network) -> dict[str, Any]:
+    """Return the fields for JSON or YAML output that identify the backups of a restore. Otherwise, there are none."""
+    backups = [
+        {"volume": volume, **backup.model_dump(mode="json", by_alias=True, exclude_none=True)}
+        for volume, backup in sorted(restored_backups(network.status).items())
+    ]
+    return {"backups": backups} if backups else {}
 
 
 @recovery.command("approve")
@@ -192,7 +203,7 @@ async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decisio
     out = message_console(deciding.output)
     _show(out, network, decision, manifest, kubectl.flags)
     confirm("Submit this decision?", "You declined, so no decision was submitted.", skip_prompt=deciding.yes)
-    await _submit(out, kubectl.within(network.namespace), manifest, deciding.output)
+    await _submit(out, kubectl.within(network.namespace), manifest, deciding.output, _backup_fields(network))
 
 
 def _show(out: Console, network: Network, decision: Decision, manifest: dict[str, Any], flags: Sequence[str]) -> None:
@@ -200,11 +211,17 @@ def _show(out: Console, network: Network, decision: Decision, manifest: dict[str
     if decision.action is Action.START:
         print_sections(out, recovery_plan.render_start_effects(network))
     text = yaml.safe_dump(manifest, sort_keys=False)
-    print_sections(out, titled(f"Decision to submit: {decision.action.value}", Text(text.rstrip())))
+    backups = map(Text, describe_backups(restored_backups(network.status)))
+    print_sections(out, titled(f"Decision to submit: {decision.action.value}", Text(text.rstrip()), *backups))
 
 
-async def _submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any], output: Format) -> None:
-    """Create the decision and print the operator's response. Raises Failure unless the operator applies it."""
+async def _submit(
+    out: Console, kubectl: Kubectl, manifest: dict[str, Any], output: Format, details: dict[str, Any]
+) -> None:
+    """Create the decision and print the operator's response. Raises Failure unless the operator applies it.
+
+    `details` has additional fields for JSON or YAML output.
+    """
     try:
         result = json.loads(
             await kubectl.run(
@@ -218,7 +235,7 @@ async def _submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any], outp
     except KubectlFailed as error:
         raise cluster_failure(error) from error
     if output is not Format.TEXT:
-        write({"decision": name, **manifest["spec"], "state": state, "message": message}, output)
+        write({"decision": name, **manifest["spec"], "state": state, "message": message, **details}, output)
     if state == UNANSWERED:
         raise Failure(
             Exit.REFUSED,

@@ -20,7 +20,7 @@ from ccf_operator.model import labels
 
 rollout = typer.Typer(
     no_args_is_help=True,
-    help="Inspect and control the rolling replacement of nodes.\n\nThe pause, resume and abort commands change the "
+    help="Inspect and control the rolling replacement of nodes.\n\nAll commands except status change the "
     "network's spec. If you keep the spec in Git, make the change there instead. Use --dry-run to print it.",
 )
 
@@ -68,9 +68,22 @@ async def resume(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -
 async def abort(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -> None:
     """Roll back to the previous image, command and settings.
 
-    The operator replaces the nodes that were already updated, one at a time.
+    The operator replaces the nodes that were already updated, one at a time. If the rollout only rebalances the nodes,
+    this command stops it and sets spec.rollout.rebalance to Manual.
     """
     await (_show_patch if dry_run else _patch)(kubectl, name, patches.abort_patch)
+
+
+@rollout.command("rebalance")
+@on_cluster
+async def rebalance(kubectl: Kubectl, name: NetworkName, dry_run: DryRun = False) -> None:
+    """Spread the nodes across zones and Kubernetes nodes.
+
+    The operator replaces one node at a time, while the network is healthy and the rollout is not paused. It replaces no
+    node unless the network then survives more than it does now. The status command shows the result.
+    """
+    now = datetime.now(UTC)
+    await (_show_patch if dry_run else _patch)(kubectl, name, lambda network: patches.rebalance_patch(now))
 
 
 @on_cluster

@@ -16,6 +16,7 @@ from ccf_operator.api.compatibility import with_deprecated_fields
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.cli.cluster_access import connect_session
 from ccf_operator.cli.connectivity import Route, Routes, routes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance_view import Governance, read_ballots
@@ -23,10 +24,8 @@ from ccf_operator.cli.kubectl import Kubectl
 from ccf_operator.cli.network import Network, load
 from ccf_operator.cli.node_queries import query_nodes
 from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import Fitted, write
+from ccf_operator.cli.output import redraw, write
 from ccf_operator.cli.screen import screen
-from ccf_operator.cli.service import expected_service
-from ccf_operator.cli.session import connect_session
 from ccf_operator.cli.terminal import console, error_console
 
 WATCH_INTERVAL = 2.0
@@ -72,11 +71,11 @@ async def status(
             return
         out = console()
         alternate = out.is_terminal and output is Format.TEXT
-        with out.screen() if alternate else nullcontext() as full:
+        with out.screen() if alternate else nullcontext():
             while True:
                 observation = await observe(network)
-                if full is not None:
-                    full.update(Fitted(_render(observation, kubectl.flags)))
+                if alternate:
+                    redraw(out, _render(observation, kubectl.flags))
                 else:
                     show(observation, output, kubectl.flags)
                 await asyncio.sleep(WATCH_INTERVAL)
@@ -100,9 +99,9 @@ async def _query(kubectl: Kubectl, open_routes: Routes, network: Network) -> Obs
     if network.status.phase not in (Phase.AWAITING_OPEN, Phase.AWAITING_MEMBERS):
         return Observation(network, node_answers)
     try:
-        async with connect_session(open_routes, network, expected_service(network), node_answers) as session:
+        async with connect_session(kubectl, open_routes, network, node_answers) as session:
             session.require_safe()
-            return Observation(network, node_answers, await read_ballots(kubectl, session))
+            return Observation(network, node_answers, await read_ballots(session))
     except Failure as failure:
         return Observation(network, node_answers, Governance(problem=failure.why))
 

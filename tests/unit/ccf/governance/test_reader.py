@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.ccf.governance.reader import ask_governance
+from ccf_operator.ccf.governance.reader import ask_governance, ask_join_policy
 from ccf_operator.ccf.governance.state import MemberState, ProposalState
 from unit.ccf.recorded_node import RECORDINGS, Answer, from_table, serve
 
@@ -48,6 +48,16 @@ async def test_a_recorded_service_is_understood(tmp_path: Path) -> None:
     assert all(m.certificate.startswith("-----BEGIN CERTIFICATE") for m in said.members)
     assert said.proposals == (), "the one that was recorded had been accepted"
     assert served.connections == 1
+
+
+@pytest.mark.parametrize(
+    ("body", "allowed"),
+    [({"virtual": {"hostData": [BOB]}, "snp": {"hostData": {ALICE.upper(): ""}}}, {ALICE}), ({"snp": []}, set())],
+)
+async def test_the_join_policy_gives_the_allowed_snp_host_data(tmp_path: Path, body: Any, allowed: set[str]) -> None:
+    async with serve(tmp_path, from_table(table([], **{"/gov/service/join-policy": body}))) as served:
+        said = await ask_join_policy("127.0.0.1", served.port, expected_node_id=served.node_id, timeout=20)
+    assert (said.snp_host_data, bool(said.problem)) == (allowed, not allowed)
 
 
 async def test_open_proposals_come_with_their_actions_and_with_who_has_voted(tmp_path: Path) -> None:

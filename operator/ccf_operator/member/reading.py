@@ -1,0 +1,284 @@
+"""Reads what a member needs to know from a service (CCF facts §15).
+
+The node is not trusted. Every response has a size limit, and every function has a time limit. The functions raise only
+the errors in `errors`, and BadInput for an invalid URL.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+from http import HTTPStatus
+
+import httpcore
+import httpx
+
+from ccf_operator.attestation.evidence import Evidence
+from ccf_operator.attestation.responses import parse_quotes
+from ccf_operator.ccf.governance.gov_api import AnswerRejected, GovernanceClient, GovernanceError, NotCommitted, Refusal
+from ccf_operator.ccf.governance.reader import read_proposal, read_service_info
+from ccf_operator.ccf.governance.state import ProposalRow, ProposalState
+from ccf_operator.ccf.pinned_tls import open_proven
+from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
+from ccf_operator.ccf.states import NodeStatus, ServiceState, TransactionStatus
+from ccf_operator.member import responses
+from ccf_operator.member.connection import Connection, parse_url
+from ccf_operator.member.errors import Incomplete, Lagging, RolledBack, Unreachable, Untrusted
+from ccf_operator.member.governance_checks import share_digest
+from ccf_operator.member.receipts import latest_receipt
+from ccf_operator.member.records import Governance, Identity, ServiceView, Summary, Witnessed
+from ccf_operator.model import limits
+from ccf_operator.model.identity import BadCertificate, endorsed_by
+from ccf_operator.model.txid import TxID
+
+__all__ = ["Incomplete", "RolledBack", "is_answering", "read_nodes", "read_view", "witness"]
+
+READ_TIMEOUT = 60.0
+"""The limit for all requests of one `read_view` or `witness`, in seconds."""
+COMMIT_TIMEOUT = 5.0
+"""How long `witness` waits for a governance change to commit, in seconds."""
+PROBE_TIMEOUT = 3.0
+READ_ATTEMPTS = 4
+HANDSHAKES = 6
+"""How many connections `is_answering` makes, because an address can lead to the nodes of several services."""
+
+
+async def read_view(connection: Connection, ask: Iterable[TxID] = (), member_id: str | None = None) -> ServiceView:
+    """Read everything that the checks need from one node, and the status of each transaction in `ask`.
+
+    The service had the same status before and after the reading. In particular, the nodes of a view in
+    WaitingForRecoveryShares were listed after the service stopped trusting joiners automatically. Such a view also
+    has the encrypted share of `member_id`.
+    """
+    ask = tuple(ask)
+    async with _errors(connection):
+        for _ in range(READ_ATTEMPTS):
+            before, _ = await _read_summary(connection)
+            with connection.same_node(), suppress(_ProposalDeleted):
+                view = await _read_view(connection.client, before, ask)
+                if member_id is not None and before.status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
+                    view = replace(view, encrypted_share=await _read_encrypted_share(connection.client, member_id))
+                if (await _read_summary(connection))[0] == before:
+                    return view
+    raise Incomplete(f"the service at {connection.url} changed during each of {READ_ATTEMPTS} attempts to read it")
+
+
+async def _read_view(client: GovernanceClient, summary: Summary, ask: tuple[TxID, ...]) -> ServiceView:
+    previous = None
+    if summary.recovery_count > 0:
+        previous = responses.parse_previous(await client.get("/node/service/previous_identity"))
+    transactions = {tx_id: await client.transaction_status(str(tx_id)) for tx_id in ask}
+    governance = await _read_governance(client)
+    records, members = _Records(client), [member.member_id for member in governance.members]
+    proposals: list[ProposalState] = []
+    for row in await _read_open_proposals(client):
+        try:
+            proposals.append(await read_proposal(records, row, members))
+        except GovernanceError as error:
+            if error.status == HTTPStatus.NOT_FOUND:
+                raise _ProposalDeleted from error
+            raise
+    nodes, retired = await _read_nodes(client, summary.node_id)
+    return ServiceView(summary, previous, nodes, governance, tuple(proposals), transactions, retired)
+
+
+async def read_nodes(connection: Connection) -> dict[str, Evidence | None]:
+    """Return only the `nodes` of a view. Raises Incomplete if the connected node is retired and so has no evidence."""
+    async with _errors(connection):
+        with connection.same_node():
+            connected = connection.node_id
+            nodes, retired = await _read_nodes(connection.client, connected)
+            if None in nodes.values():  # a node may have been retired between the two requests
+                nodes, retired = await _read_nodes(connection.client, connected)
+    if connected in retired:
+        raise Incomplete(f"node {connected[:8]} at {connection.url} is retired")
+    return nodes
+
+
+async def _read_nodes(client: GovernanceClient, connected: str) -> tuple[dict[str, Evidence | None], frozenset[str]]:
+    """Return the evidence of each node that may hold the ledger secrets, and the IDs of the retired nodes."""
+    rows = parse_nodes(await client.get("/node/network/nodes"))
+    quotes = parse_quotes(await client.get("/node/quotes"))
+    # A node with an unknown status could hold the ledger secrets too.
+    listed = [row.node_id for row in rows if row.status not in (NodeStatus.PENDING, NodeStatus.RETIRED)]
+    retired = frozenset(row.node_id for row in rows if row.status == NodeStatus.RETIRED)
+    return {node: quotes.get(node) for node in (connected, *listed, *quotes)}, retired
+
+
+async def _read_encrypted_share(client: GovernanceClient, member_id: str) -> bytes | None:
+    """Return a member's encrypted share, or None if it has none."""
+    try:
+        return responses.parse_encrypted_share(await client.get(f"/gov/recovery/encrypted-shares/{member_id}"))
+    except GovernanceError as error:
+        if error.status == HTTPStatus.NOT_FOUND and error.code != Refusal.FRONTEND_NOT_OPEN:
+            return None
+        raise
+
+
+async def witness(connection: Connection, last: Witnessed) -> Witnessed:
+    """Return the committed state of the open service that has the key of `last`.
+
+    The result is `last` itself if the node has committed nothing newer. Its TxID advances even if the node cannot
+    produce a receipt, because an older TxID would hide a rollback. The next call then requests the receipt again.
+    Raises Lagging if the node is behind `last`.
+    """
+    if connection.summary.identity.key != last.identity.key:
+        raise Untrusted(f"the service at {connection.url} is not the witnessed service")
+    client = connection.client
+    async with _errors(connection):
+        commit = responses.parse_commit(await client.get("/node/commit"))
+        with connection.same_node():
+            is_new = commit != last.tx_id
+            if is_new and last.tx_id is not None and not await _extends(connection, commit, last.tx_id):
+                raise Lagging(f"node {connection.node_id[:8]} has not committed transaction {last.tx_id}")
+            found = replace(last, tx_id=commit, receipt=None, receipt_tx_id=None) if is_new else last
+            # Governance is read after the commit, so any change that it misses also moves the commit.
+            if is_new or last.governance is None:
+                found = await _with_committed_governance(connection, found)
+            if found.receipt is not None:
+                return found
+            proof = await latest_receipt(client, connection.summary, commit, wait=is_new)
+            return found if proof is None else replace(found, receipt_tx_id=proof[0], receipt=proof[1])
+
+
+async def _extends(connection: Connection, commit: TxID, known: TxID) -> bool:
+    """Return whether the node's committed ledger continues past `known`. Raises RolledBack."""
+    status = await connection.client.transaction_status(str(known))
+    if status == TransactionStatus.INVALID:
+        raise RolledBack(f"the service at {connection.url} reports the committed transaction {known} as Invalid")
+    return status == TransactionStatus.COMMITTED and commit.seqno > known.seqno and commit.view >= known.view
+
+
+async def _with_committed_governance(connection: Connection, last: Witnessed) -> Witnessed:
+    """Update the governance and the certificate in `last`, unless the node cannot commit a change to them."""
+    client = connection.client
+    _, first = await _read_summary(connection)
+    governance, proposals = await _read_governance(client), await _read_open_proposals(client)
+    shares = [await _read_encrypted_share(client, member_id) for member_id in governance.share_holders]
+    summary, final = await _read_summary(connection)
+    if summary.status != ServiceState.OPEN:
+        raise Incomplete(f"the service at {connection.url} is {summary.status}, not Open")
+    open_proposals = frozenset(row.proposal_id for row in proposals)
+    digests = frozenset(share_digest(one) for one in shares if one is not None)
+    found = replace(
+        last, identity=summary.identity, governance=governance, open_proposals=open_proposals, encrypted_shares=digests
+    )
+    if found == last:
+        return last
+    # A node responds from its latest state, which an election can still roll back.
+    if first is not None and final is not None and first.view == final.view:
+        with suppress(NotCommitted):
+            await client.wait_for_commit(str(final), timeout=COMMIT_TIMEOUT)
+            return found
+    if last.governance is None:
+        raise Incomplete(f"the service at {connection.url} has not committed its current state")
+    return last
+
+
+async def is_answering(url: str, identity: Identity, *, timeout: float = PROBE_TIMEOUT) -> bool:  # noqa: ASYNC109
+    """Return whether a node that `identity` endorses completes a TLS handshake at `url`. No request is sent."""
+    address = httpx.URL(parse_url(url))
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout):
+            for _ in range(HANDSHAKES):
+                try:
+                    await open_proven(address, _HandshakeOnly())
+                except _Handshake as handshake:
+                    with suppress(BadCertificate):
+                        if endorsed_by(handshake.certificate, identity.certificate):
+                            return True
+                except (httpcore.NetworkError, httpcore.TimeoutException, OSError):
+                    continue
+    return False
+
+
+class _Handshake(Exception):
+    def __init__(self, certificate: bytes) -> None:
+        self.certificate = certificate
+
+
+class _HandshakeOnly:
+    """Ends every connection after its handshake, by raising the peer's certificate."""
+
+    def connect(self) -> None:
+        pass
+
+    def admit(self, certificate: bytes | None) -> None:
+        raise _Handshake(certificate or b"")
+
+
+async def _read_summary(connection: Connection) -> tuple[Summary, TxID | None]:
+    """Update `connection.summary`. Return it with the node's latest TxID, which may not be committed."""
+    answer = await connection.client.read("/node/network")
+    summary = responses.parse_summary(answer.body, connection.node_id)
+    if summary.identity.key != connection.summary.identity.key:
+        raise Untrusted(f"node {summary.node_id[:8]} at {connection.url} now reports another service")
+    connection.summary = summary
+    try:
+        return summary, TxID.parse(answer.transaction_id or "")
+    except ValueError:
+        return summary, None
+
+
+async def _read_governance(client: GovernanceClient) -> Governance:
+    constitution = hashlib.sha256((await client.read("/gov/service/constitution")).content).hexdigest()
+    members = responses.parse_members(await client.get("/gov/service/members"))
+    _, threshold = await read_service_info(_Records(client))
+    if threshold is None or threshold < 0:
+        raise Unreadable("the service reports no recovery threshold")
+    join_policy = responses.parse_join_policy(await client.get("/gov/service/join-policy"))
+    return Governance(constitution, members, threshold, join_policy)
+
+
+async def _read_open_proposals(client: GovernanceClient) -> tuple[ProposalRow, ...]:
+    return responses.parse_open_proposals(await client.get("/gov/members/proposals"))
+
+
+class _ProposalDeleted(Exception):
+    """CCF deleted a listed proposal before its actions were read."""
+
+
+class _Records:
+    """Implements `governance.reader.Records`. All bodies together must fit the limits for one proposal."""
+
+    def __init__(self, client: GovernanceClient) -> None:
+        self._client = client
+        self._bytes = self._values = 0
+
+    async def get(self, path: str) -> object:
+        answer = await self._client.read(path)
+        self._bytes += len(answer.content)
+        self._values += sum(map(answer.content.count, (b",", b"[", b"{")))
+        limits.PROPOSAL.check(self._bytes, "the total size of the open proposals")
+        limits.JSON_VALUES.check(self._values, "the total size of the open proposals")
+        return answer.body
+
+    async def exists(self, path: str) -> bool:
+        try:
+            await self._client.read(path)
+        except GovernanceError as error:
+            if error.status == HTTPStatus.NOT_FOUND:
+                return False
+            raise
+        return True
+
+
+@asynccontextmanager
+async def _errors(connection: Connection) -> AsyncIterator[None]:
+    """Limit the time of a block, and translate the errors of its requests."""
+    try:
+        async with asyncio.timeout(READ_TIMEOUT):
+            yield
+    except TimeoutError as error:
+        raise Incomplete(f"reading the service at {connection.url} took more than {READ_TIMEOUT:g} s") from error
+    except (GovernanceError, Unreadable, limits.LimitExceeded) as error:
+        if isinstance(error, GovernanceError) and error.status == 0 and not isinstance(error, AnswerRejected):
+            raise Unreachable(
+                f"the node at {connection.url} stopped responding: {error}",
+                answered=True,
+                peer_certificate=connection.peer_certificate,
+            ) from error
+        raise Incomplete(f"the service at {connection.url} sent an unusable response: {error}") from error

@@ -1,0 +1,118 @@
+"""An HTTP transport for an address that can lead to a different CCF node on each connection.
+
+The transport reconnects until it reaches an admitted node, and sends nothing to any other peer. It keeps that
+connection open, because reaching the node again can take several handshakes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import suppress
+
+import httpcore
+import httpx
+
+from ccf_operator.ccf.governance.gov_api import response_limit
+from ccf_operator.ccf.pinned_tls import open_proven
+from ccf_operator.ccf.proven_connection import ProvenConnection
+from ccf_operator.model.identity import BadCertificate, endorsed_by, node_id
+
+CONNECTION_ATTEMPTS = 48
+"""With seven nodes behind a random load balancer, this many attempts miss a given node once in 1,600 times."""
+LONGEST_IDLE_TIME = 10.0
+"""Seconds after which a connection is replaced. A firewall can drop an idle connection without closing it."""
+
+
+class _NotAdmitted(Exception):
+    """The handshake reached a peer that must not receive requests."""
+
+
+class Peers:
+    """Decides which peers can receive requests. Initially, only the first peer that completes a handshake can."""
+
+    def __init__(self) -> None:
+        self.admitted: frozenset[str] | None = None
+        self.service: str | None = None
+        """The certificate (PEM) of the service that must endorse each peer, once it is known."""
+        self.answered = False
+        """Whether any peer has completed a handshake."""
+        self.certificate: bytes | None = None
+        """The certificate (DER) of the peer that was admitted last."""
+        self.node_id: str | None = None
+        """The ID of that peer."""
+
+    def connect(self) -> None:
+        """Ignore a TCP connection, which a load balancer accepts even if it has no nodes."""
+
+    def admit(self, certificate: bytes | None) -> None:
+        """Check the certificate (DER) of a finished handshake."""
+        self.answered = True
+        try:
+            found = node_id(certificate or b"")
+        except BadCertificate as error:
+            raise _NotAdmitted from error
+        assert certificate is not None
+        if self.admitted is None:
+            self.admitted = frozenset({found})
+        if found not in self.admitted or (self.service is not None and not endorsed_by(certificate, self.service)):
+            raise _NotAdmitted
+        self.certificate, self.node_id = certificate, found
+
+
+class AdmittedTransport(httpx.AsyncBaseTransport):
+    """Sends one request at a time to a peer that `peers` admits.
+
+    `timeout` limits a whole request in seconds, including reconnections and the response's body.
+    """
+
+    def __init__(self, peers: Peers, timeout: float) -> None:
+        self._peers, self._timeout = peers, timeout
+        self._connection: ProvenConnection | None = None
+        self._lock = asyncio.Lock()
+        self._last_used = 0.0
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        request.headers.pop("connection", None)
+        async with self._lock, asyncio.timeout(self._timeout):
+            # A signed message cannot be sent twice, so it does not risk a connection from an earlier view.
+            if request.method != "GET" or not self._is_reusable():
+                await self.aclose()
+            reused = self._connection is not None
+            try:
+                response = await self._send(request)
+                # CCF binds a connection to a view (CCF facts §1).
+                if not (reused and response.status_code == httpx.codes.INTERNAL_SERVER_ERROR):
+                    return response
+            except (httpcore.NetworkError, httpcore.RemoteProtocolError):
+                if not reused:
+                    raise
+            await self.aclose()
+            return await self._send(request)
+
+    async def aclose(self) -> None:
+        """Close the connection. The next request opens a new one."""
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            await connection.aclose()
+
+    def _is_reusable(self) -> bool:
+        is_open = self._connection is not None and self._connection.is_reusable
+        is_recent = time.monotonic() - self._last_used < LONGEST_IDLE_TIME
+        return is_open and is_recent and self._peers.node_id in (self._peers.admitted or ())
+
+    async def _send(self, request: httpx.Request) -> httpx.Response:
+        self._connection = self._connection or await self._connect(request.url)
+        try:
+            response = await self._connection.send(request, response_limit(request.url.path))
+        except BaseException:
+            await self.aclose()
+            raise
+        self._last_used = time.monotonic()
+        return response
+
+    async def _connect(self, url: httpx.URL) -> ProvenConnection:
+        for _ in range(CONNECTION_ATTEMPTS):
+            with suppress(_NotAdmitted):
+                return ProvenConnection(await open_proven(url, self._peers))
+        raise httpcore.ConnectError(f"none of {CONNECTION_ATTEMPTS} connections reached the expected node")

@@ -1,4 +1,4 @@
-"""`python -m e2e.bench [--runs N]`: recover a lost network by the operator and by a script in turn, and compare.
+"""`python -m e2e.bench [--runs N]`: compare recoveries by the operator, by a script, and with member agents.
 
 Where `EARLIER_OPERATOR` names a checkout, its operator follows, and is compared with the same runs of the script.
 """
@@ -9,17 +9,23 @@ import argparse
 import asyncio
 import secrets
 import sys
+import time
+from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.render.node_spec import Platform
-from e2e.bench import by_operator, by_script
+from e2e.bench import by_operator, by_script, timeline
+from e2e.bench.by_agents import running_agents
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
+from e2e.bench.footprint import footprints
 from e2e.bench.milestones import Cast, shown
 from e2e.bench.recorder import Recorder
-from e2e.bench.result import Run, Who, table
+from e2e.bench.result import Footprint, Run, Who, describe_footprint, table
 from e2e.bench.setup import Setup
+from e2e.harness.agents import Agent
 from e2e.harness.environment import Environment, NotReady, prepare
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network
@@ -33,7 +39,9 @@ def main() -> int:
     """Exit codes: 0, 1 where a run could not be finished, 2 where the cluster could not be made ready."""
     parser = argparse.ArgumentParser(prog=PROGRAM, description=__doc__)
     parser.add_argument("--runs", type=int, default=RUNS, help=f"recoveries by each (default {RUNS})")
-    parser.add_argument("--only", choices=[who.value for who in Who], help="only one of the two")
+    parser.add_argument("--only", choices=[who.value for who in Who], help="only one kind of recovery")
+    parser.add_argument("--timeline", action="store_true", help="list the events of each recovery")
+    parser.add_argument("--no-footprint", action="store_true", help="do not measure the agents' memory and CPU")
     options = parser.parse_args()
     try:
         environment = prepare(say)
@@ -42,11 +50,14 @@ def main() -> int:
         return 2
     wanted = [Who(options.only)] if options.only else list(Who)
     runs, earlier = list[Run](), list[Run]()
+    measured = list[Footprint]()
     try:
         for number in range(options.runs):
             # Who goes first changes: whatever grows worse with time is shared.
-            for who in wanted if number % 2 == 0 else wanted[::-1]:
-                runs.append(run(environment, who))
+            first = number % len(wanted)
+            for who in wanted[first:] + wanted[:first]:
+                measures = who is Who.AGENTS and number == options.runs - 1 and not options.no_footprint
+                runs.append(run(environment, who, measured if measures else None, shows_timeline=options.timeline))
         with earlier_operator(environment):
             earlier.extend(run(environment, Who.OPERATOR) for _ in range(options.runs if EARLIER else 0))
     except (NeverHappened, KubectlFailed, RuntimeError, TimeoutError) as problem:
@@ -54,7 +65,7 @@ def main() -> int:
         return 1
     finally:
         if runs:
-            print(table(runs), flush=True)
+            print(table(runs), *map(describe_footprint, measured), sep="\n", flush=True)
         if earlier:
             print(
                 f"\n{EARLIER}:", table([*earlier, *(it for it in runs if it.who is Who.SCRIPT)]), sep="\n", flush=True
@@ -62,8 +73,10 @@ def main() -> int:
     return 0
 
 
-def run(environment: Environment, who: Who) -> Run:
-    """One recovery, on a network and in a namespace of its own, with nothing else going on."""
+def run(
+    environment: Environment, who: Who, measured: list[Footprint] | None = None, *, shows_timeline: bool = False
+) -> Run:
+    """Recover a new network in its own namespace. If `measured` is given, add the agents' footprints to it."""
     setting = environment.in_namespace(f"bench-{who.value}-{secrets.token_hex(2)}")
     kubectl = setting.kubectl
     setting.faults.recycle_volumes()
@@ -72,8 +85,14 @@ def run(environment: Environment, who: Who) -> Run:
         network = Network(setting)
         network.open()
         network.write(5)
-        with Recorder(kubectl) as recorder:
-            found = _recovered(environment, who, network, recorder)
+        with running_agents(network) if who is Who.AGENTS else nullcontext(()) as agents:
+            with Recorder(kubectl) as recorder:
+                zero, found = _recovered(environment, who, network, recorder)
+            if shows_timeline:
+                say(f"{who.value}:\n{_timeline(recorder, agents, zero, found)}")
+            if measured is not None:
+                say("measuring the agents' memory and CPU")
+                measured += footprints(network, agents)
     finally:
         remove(environment, kubectl)
     say(f"{who.value}: " + ", ".join(f"{milestone.value} {at:.2f}" for milestone, at in found.took.items()))
@@ -93,7 +112,8 @@ def remove(environment: Environment, kubectl: Kubectl) -> None:
     eventually(f"nothing is left of {kubectl.namespace}", gone, within=180, every=1)
 
 
-def _recovered(environment: Environment, who: Who, network: Network, recorder: Recorder) -> Run:
+def _recovered(environment: Environment, who: Who, network: Network, recorder: Recorder) -> tuple[float, Run]:
+    """Kill the majority, and return the time of that with the result."""
     primary = network.primary()
     backups = sorted(set(network.trusted()) - {primary})
     setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
@@ -101,16 +121,23 @@ def _recovered(environment: Environment, who: Who, network: Network, recorder: R
         environment.operator.scale(0)
         asyncio.run(by_script.forget_evidence(setup))
     zero = setup.kill()
-    if who is Who.OPERATOR:
-        winner, marks = by_operator.recover(setup)
+    if who is not Who.SCRIPT:
+        winner, marks = by_operator.recover(setup, has_agents=who is Who.AGENTS)
     else:
         platform = Platform(environment.operator_image, network.setting.cluster_domain)
         winner, marks = by_script.recover(setup, platform)
     cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
     took = {**shown(recorder.events, cast), **marks}
-    return Run(
+    return zero, Run(
         who, {milestone: took[milestone] - zero for milestone in sorted(took, key=lambda milestone: took[milestone])}
     )
+
+
+def _timeline(recorder: Recorder, agents: Sequence[Agent], zero: float, found: Run) -> str:
+    entries = [*timeline.changes(recorder.events), *((zero + at, one.upper()) for one, at in found.took.items())]
+    for agent in agents:
+        entries += timeline.audited(agent.member.name, agent.audit(), time.time() - time.monotonic())
+    return timeline.text(entries, zero)
 
 
 def say(text: str) -> None:

@@ -14,12 +14,13 @@ from e2e.bench.setup import PATIENCE, Marks, Setup
 Status = Mapping[str, Any]
 
 
-def recover(setup: Setup) -> tuple[str, Marks]:
-    """Wait until the members are asked, and do their part; the winner, and when each step was done."""
+def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
+    """Wait until the members are asked, and act for them unless they have agents. Return the winner and the times."""
     asked = setup.recorder.wait_for("the members are asked", members_are_asked, within=PATIENCE)
     winner = asked["attempt"]["winner"]
     nodes = [winner["node"], *_joined(asked)]
-    marks = setup.let_members_open(winner["node"], winner["serviceCertificate"], nodes)
+    let_open = setup.let_agents_open if has_agents else setup.let_members_open
+    marks = let_open(winner["node"], winner["serviceCertificate"], nodes)
     checks: dict[Milestone, Callable[[Status], object]] = {
         Milestone.RECOVERED: lambda status: _attempt(status).get("timeline", {}).get("recoveredAt"),
         Milestone.JOINED: lambda status: len(_joined(status)) >= setup.network.nodes - 1,

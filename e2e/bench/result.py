@@ -13,6 +13,10 @@ TARGET_RATIO = 1.0
 """Operator to script, from loss to open: below."""
 TARGET_REACTION = 0.3
 """Seconds from the event that completes the proof to the first candidate's creation: below."""
+TARGET_AGENTS_RATIO = 0.85
+"""The highest ratio of the time until open with agents to the script's time."""
+TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.01
+"""The limits for an agent that only witnesses."""
 
 
 class Who(StrEnum):
@@ -20,6 +24,24 @@ class Who(StrEnum):
 
     OPERATOR = "operator"
     SCRIPT = "script"
+    AGENTS = "agents"
+    """The operator, with an agent for each member."""
+
+
+class Load(StrEnum):
+    """What the service does while the agents are measured."""
+
+    IDLE = "idle"
+    COMMITTING = "committing continuously"
+
+
+@dataclass(frozen=True)
+class Footprint:
+    """An agent's peak resident memory in bytes, and its share of one core."""
+
+    load: Load
+    memory: int
+    cpu_share: float
 
 
 @dataclass(frozen=True)
@@ -44,15 +66,20 @@ class Line:
     milestone: Milestone
     operator: float | None
     script: float | None
+    agents: float | None
 
     @property
     def ratio(self) -> float | None:
         return self.operator / self.script if self.operator is not None and self.script else None
 
+    @property
+    def agents_ratio(self) -> float | None:
+        return self.agents / self.script if self.agents is not None and self.script else None
+
 
 def lines(runs: Sequence[Run]) -> list[Line]:
     """One line for each milestone."""
-    return [Line(m, _median(runs, Who.OPERATOR, m), _median(runs, Who.SCRIPT, m)) for m in Milestone]
+    return [Line(m, *(_median(runs, who, m) for who in (Who.OPERATOR, Who.SCRIPT, Who.AGENTS))) for m in Milestone]
 
 
 def reactions(runs: Sequence[Run]) -> list[float]:
@@ -63,17 +90,25 @@ def reactions(runs: Sequence[Run]) -> list[float]:
 def table(runs: Sequence[Run]) -> str:
     """The result for people."""
     count = {who: sum(run.who is who for run in runs) for who in Who}
+    has_agents = count[Who.AGENTS] > 0
+    with_agents = f", and of {count[Who.AGENTS]} with member agents" if has_agents else ""
     said = [
-        f"medians of {count[Who.OPERATOR]} recoveries by the operator and {count[Who.SCRIPT]} by the script; "
+        f"medians of {count[Who.OPERATOR]} recoveries by the operator and {count[Who.SCRIPT]} by the script"
+        f"{with_agents}; "
         "seconds after the last process of the majority was killed",
-        f"{'':26}{'operator':>10}{'script':>10}{'ratio':>8}",
+        f"{'':26}{'operator':>10}{'script':>10}{'ratio':>8}" + (f"{'agents':>10}{'ratio':>8}" if has_agents else ""),
     ]
     found = lines(runs)
     said += [
-        f"{line.milestone:26}{_text(line.operator):>10}{_text(line.script):>10}{_text(line.ratio):>8}" for line in found
+        f"{line.milestone:26}{_text(line.operator):>10}{_text(line.script):>10}{_text(line.ratio):>8}"
+        + (f"{_text(line.agents):>10}{_text(line.agents_ratio):>8}" if has_agents else "")
+        for line in found
     ]
     last = next(line for line in found if line.milestone is Milestone.OPEN)
     said.append(f"loss to open, operator to script: {_text(last.ratio)} (target: below {TARGET_RATIO:g})")
+    if has_agents:
+        ratio = _text(last.agents_ratio)
+        said.append(f"loss to open, agents to script: {ratio} (target: at most {TARGET_AGENTS_RATIO:g})")
     took = reactions(runs)
     if took:
         said.append(
@@ -81,6 +116,14 @@ def table(runs: Sequence[Run]) -> str:
             f"(target: below {TARGET_REACTION:g} s)"
         )
     return "\n".join(said)
+
+
+def describe_footprint(footprint: Footprint) -> str:
+    """Return one line of the result."""
+    return (
+        f"one agent, service {footprint.load}: {footprint.memory / 1e6:.0f} MB, {footprint.cpu_share:.2%} of a core "
+        f"(target: below {TARGET_MEGABYTES} MB and {TARGET_CPU_SHARE:.0%})"
+    )
 
 
 def _median(runs: Sequence[Run], who: Who, milestone: Milestone) -> float | None:

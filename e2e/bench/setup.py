@@ -16,7 +16,7 @@ from ccf_operator.kube.gateway import Raw
 from ccf_operator.model import names
 from e2e.bench.milestones import Milestone, address
 from e2e.bench.recorder import Recorder
-from e2e.harness.consortium import patiently
+from e2e.harness.consortium import NodeInterface, patiently
 from e2e.harness.network import Network
 from e2e.harness.waiting import NeverHappened
 
@@ -57,8 +57,17 @@ class Setup:
         interface = network.interface(winner, certificate)
         patiently("the members accept", lambda: network.consortium.accept_recovery(interface))
         patiently("the members submit shares", lambda: network.consortium.submit_shares(interface))
+        return {Milestone.ASKED: asked, **self._finish(interface, nodes)}
+
+    def let_agents_open(self, winner: str, certificate: str, nodes: Sequence[str]) -> Marks:
+        """Wait, without acting, until the members' agents have opened a quorum of the nodes."""
+        return {Milestone.ASKED: time.monotonic(), **self._finish(self.network.interface(winner, certificate), nodes)}
+
+    def _finish(self, interface: NodeInterface, nodes: Sequence[str]) -> Marks:
+        """Wait for the opening, and then check that every committed entry is readable."""
+        network = self.network
         asyncio.run(self._open(nodes))
-        marks = {Milestone.ASKED: asked, Milestone.OPEN: time.monotonic()}
+        marks = {Milestone.OPEN: time.monotonic()}
         missing = patiently("all that was committed is read back", lambda: [network.client.missing(interface)])
         if missing[-1]:
             raise RuntimeError(f"committed before, missing now: {missing[-1]}")

@@ -1,4 +1,4 @@
-"""The demo opens a CCF network, stops a majority of its nodes, and shows that recovery keeps every committed entry.
+"""The demo opens a CCF network, stops a majority of its nodes, and shows an unattended recovery.
 
 `python -m e2e.demo` runs it, and `python -m e2e.demo clean` removes what it created.
 """

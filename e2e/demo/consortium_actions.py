@@ -1,14 +1,13 @@
-"""The demo acts as the consortium members, and prints a line for each request that a member signs."""
+"""The demo opens the new network as its members, and prints a line for each request that a member signs."""
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeVar
 
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient, Member, Proposal, ShareReceipt
+from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient, Member, Proposal
 from ccf_operator.ccf.states import VotingState
 from e2e.demo.screen import Screen
 from e2e.harness.consortium import Consortium, NodeInterface, patiently
@@ -40,22 +39,6 @@ class ConsortiumActions:
         self._do("Installing the client's application", lambda: self._consortium.install_app(interface))
         self._screen.say("members", "Installed the journal application that the client uses (set_js_app).")
 
-    def accept_recovery(self, interface: NodeInterface) -> None:
-        """Propose and vote to accept the recovered service, with the identities that the node itself reports."""
-        network, previous = self._do(
-            "Reading the previous and the new service identity", lambda: interface.ask(_identities)
-        )
-        self._pass(interface, [gov_api.transition_service_to_open(network, previous)])
-
-    def submit_shares(self, interface: NodeInterface) -> None:
-        """Submit recovery shares until the threshold is met. Raises RuntimeError if all shares are not enough."""
-        for member in self._consortium.members:
-            receipt = self._do("Submitting a recovery share", partial(interface.ask, partial(_submit_share, member)))
-            self._screen.say(member.name, f"Submitted a recovery share ({receipt.submitted} of {receipt.threshold}).")
-            if receipt.complete:
-                return
-        raise RuntimeError("All members submitted their shares, but the service did not start to decrypt its ledger.")
-
     def _pass(self, interface: NodeInterface, actions: Sequence[Action]) -> None:
         first, *_ = members = self._consortium.members
         names = " and ".join(action["name"] for action in actions)
@@ -84,12 +67,3 @@ async def _activate(member: Member, client: GovernanceClient) -> None:
 
 async def _vote(member: Member, proposal_id: str, client: GovernanceClient) -> Proposal:
     return await client.vote(member, proposal_id)
-
-
-async def _submit_share(member: Member, client: GovernanceClient) -> ShareReceipt:
-    return await client.submit_share(member)
-
-
-async def _identities(client: GovernanceClient) -> tuple[str, str]:
-    network, previous = await asyncio.gather(client.get("/node/network"), client.get("/node/service/previous_identity"))
-    return network["service_certificate"], previous["previous_service_identity"]

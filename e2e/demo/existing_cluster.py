@@ -7,23 +7,21 @@ never overwrites an object. Its operator manages only the demo's namespace, so i
 from __future__ import annotations
 
 import json
-import shutil
-import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 import yaml
 
-from e2e.demo import images
+from e2e.demo import images, manifests
 from e2e.demo.cleanup import REMOVAL_TIMEOUT, clean
 from e2e.demo.consent import Target, confirm
+from e2e.demo.manifests import LABEL, OWNER
 from e2e.demo.screen import Screen
 from e2e.harness.environment import CHART, ROOT, NotReady, Say
 from e2e.harness.kubectl import Kubectl, KubectlFailed, Object
 
 OPERATOR_NAMESPACE = "ccf-demo-operator"
 RELEASE = "ccf-operator-demo"
-LABEL, OWNER = "ccf.dev/created-by", "demo"
 OWNED = f"--selector={LABEL}={OWNER}"
 NETWORKS = "ccfnetworks.ccf.dev"
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
@@ -41,6 +39,8 @@ def approve_installation(target: Target, variables: Mapping[str, str], screen: S
         f"Delete namespaces {namespace} and {OPERATOR_NAMESPACE}, if an earlier run of the demo created them.",
         f"Create namespace {namespace} with a three-node CCF network, whose PVCs request 10Gi each. The demo stops two "
         "of these CCF nodes.",
+        f"Create three member agents in {namespace}, which run the operator's image. Each has a StatefulSet, a 1Gi "
+        "PVC, a ConfigMap, a Service, a ServiceAccount without permissions, and a Secret with newly generated keys.",
         "Create the ccf.dev CRDs that are missing. Existing CRDs stay unchanged.",
         f"Create namespace {OPERATOR_NAMESPACE} with an operator that manages only {namespace}, and its ClusterRoles "
         "and bindings. If an operator already manages all namespaces, the demo uses that operator instead.",
@@ -62,21 +62,23 @@ def install(target: Target, variables: Mapping[str, str], screen: Screen, say: S
     _check_namespaces(kubectl)
     _check_storage_class(kubectl, variables.get("STORAGE_CLASS"))
     operator = _cluster_wide_operator(kubectl)
+    _check_crd_version(kubectl)
+    helm = manifests.find_helm()
     ccf = images.plan(images.CCF, target, variables)
     objects = []
     if operator is None:
         image = images.plan(images.OPERATOR, target, variables)
-        objects = [_namespace(OPERATOR_NAMESPACE), *_render_operator(kubectl, image.reference, variables)]
+        objects = [_namespace(OPERATOR_NAMESPACE), *_render_operator(helm, kubectl, image.reference, variables)]
         images.provide(image, say)
     else:
         say(f"Using the operator that is already installed: Deployment {operator[1]} in namespace {operator[0]}.")
     images.provide(ccf, say)
     _remove_workloads(kubectl, screen)
     _create_missing_crds(kubectl, say)
-    _create(kubectl, [_namespace(kubectl.namespace)])
+    manifests.create(kubectl, [_namespace(kubectl.namespace)])
     if operator is None:
         say(f"Installing the operator in namespace {OPERATOR_NAMESPACE}.")
-        _create(kubectl, objects)
+        manifests.create(kubectl, objects)
     return ccf.reference, operator or (OPERATOR_NAMESPACE, RELEASE)
 
 
@@ -97,8 +99,8 @@ def remove(target: Target, variables: Mapping[str, str], screen: Screen) -> None
     """Prompt, and then delete what the demo created. CRDs stay if anything else uses them."""
     kubectl = target.kubectl
     changes = [
-        f"Delete namespaces {kubectl.namespace} and {OPERATOR_NAMESPACE} with all their contents, including PVCs, if "
-        "the demo created them.",
+        f"Delete namespaces {kubectl.namespace} and {OPERATOR_NAMESPACE} with all their contents, including the member "
+        "agents and all PVCs, if the demo created them.",
         "Delete the ClusterRoles and ClusterRoleBindings that the demo created.",
         "Delete the CRDs that the demo created, unless another operator or resource uses them.",
     ]
@@ -134,13 +136,13 @@ def _check_storage_class(kubectl: Kubectl, name: str | None) -> None:
 def _other_operators(kubectl: Kubectl) -> list[Object]:
     """Return the operator Deployments that the demo did not create. Chart values can change their names and labels."""
     deployments = _items(kubectl, "deployments", "-A", f"--selector={LABEL}!={OWNER}")
-    return [one for one in deployments if "CCF_OPERATOR_IMAGE" in _variables(one)]
+    return [one for one in deployments if "CCF_OPERATOR_IMAGE" in manifests.variables(one)]
 
 
 def _cluster_wide_operator(kubectl: Kubectl) -> OperatorName | None:
     """Return an installed operator that would manage the demo's network. Raises NotReady if it is not running."""
     for deployment in _other_operators(kubectl):
-        watched = _variables(deployment).get("CCF_OPERATOR_WATCH_NAMESPACES", "")
+        watched = manifests.variables(deployment).get("CCF_OPERATOR_WATCH_NAMESPACES", "")
         namespace, name = deployment["metadata"]["namespace"], deployment["metadata"]["name"]
         if kubectl.namespace in watched.split(","):
             raise NotReady(
@@ -158,29 +160,26 @@ def _cluster_wide_operator(kubectl: Kubectl) -> OperatorName | None:
     return None
 
 
-def _variables(deployment: Object) -> dict[str, str]:
-    containers = deployment["spec"]["template"]["spec"]["containers"]
-    return {one["name"]: one.get("value", "") for container in containers for one in container.get("env", [])}
+def _check_crd_version(kubectl: Kubectl) -> None:
+    """Raise NotReady if the installed CRD belongs to a release without the governance Service and the agent."""
+    if NETWORKS not in _ccf_crds(kubectl):
+        return
+    services = "{.spec.versions[*].schema.openAPIV3Schema.properties.spec.properties.services.type}"
+    if not kubectl.run("get", "crd", NETWORKS, f"--output=jsonpath={services}").strip():
+        raise NotReady(
+            f"The CRD {NETWORKS} is from a release that does not support member agents. Upgrade the operator and its "
+            "CRDs. If an earlier demo created them, remove that demo instead."
+        )
 
 
-def _render_operator(kubectl: Kubectl, image: str, variables: Mapping[str, str]) -> list[Object]:
-    """Render the chart locally. A Helm release would add a second record of what the demo owns."""
-    helm = shutil.which("helm")
-    if helm is None:
-        raise NotReady("helm is not on the PATH. Install it, because the demo uses it to render the operator's chart.")
-    repository, _, tag = image.rpartition(":")
+def _render_operator(helm: str, kubectl: Kubectl, image: str, variables: Mapping[str, str]) -> list[Object]:
     values = {
-        "image": {"repository": repository, "tag": tag},
+        "image": manifests.image_values(image),
         "watchNamespaces": [kubectl.namespace],
         "clusterDomain": variables.get("CLUSTER_DOMAIN", "cluster.local"),
         "crd": {"install": False},
     }
-    command = [helm, "template", RELEASE, str(CHART), f"--namespace={OPERATOR_NAMESPACE}", "--no-hooks", "--values=-"]
-    command.append(f"--kube-context={kubectl.context}")
-    done = subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        raise NotReady(f"Helm could not render the operator's chart: {done.stderr.strip()}")
-    return [one for one in yaml.safe_load_all(done.stdout) if one]
+    return manifests.render(helm, kubectl.within(OPERATOR_NAMESPACE), CHART, RELEASE, values)
 
 
 def _create_missing_crds(kubectl: Kubectl, say: Say) -> None:
@@ -188,7 +187,7 @@ def _create_missing_crds(kubectl: Kubectl, say: Say) -> None:
     crds = [yaml.safe_load(file.read_text()) for file in sorted((ROOT / "crds").glob("*.yaml"))]
     if missing := [one for one in crds if one["metadata"]["name"] not in installed]:
         say(f"Creating CRDs: {', '.join(one['metadata']['name'] for one in missing)}.")
-        _create(kubectl, missing)
+        manifests.create(kubectl, missing)
 
 
 def _ccf_crds(kubectl: Kubectl) -> set[str]:
@@ -214,13 +213,6 @@ def _remove_workloads(kubectl: Kubectl, screen: Screen) -> None:
 
 def _namespace(name: str) -> Object:
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
-
-
-def _create(kubectl: Kubectl, objects: Sequence[Object]) -> None:
-    for one in objects:
-        metadata: Object = {**one["metadata"], "labels": {**one["metadata"].get("labels", {}), LABEL: OWNER}}
-        within = kubectl.within(metadata.get("namespace", kubectl.namespace))
-        within.run("create", "--filename=-", stdin=json.dumps({**one, "metadata": metadata}))
 
 
 def _items(kubectl: Kubectl, kinds: str, *options: str) -> list[Any]:

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from e2e.demo.agent_pods import pod_name
 from e2e.harness.client import Written
 from e2e.harness.consortium import CLIENT_PORT
 from e2e.harness.environment import ROOT
@@ -46,7 +47,7 @@ def inspection(kubectl: Kubectl, name: str, operator: tuple[str, str]) -> list[H
 
 
 def experiments(network: Network, entry: Written, certificate: Path, keys: Path) -> list[Hint]:
-    """Return the commands that read an entry, stop another node, and list the members' keys."""
+    """Return the commands that read an entry and an audit log, stop another node, and list the members' keys."""
     interface, kubectl = network.interface(), network.kubectl
     hints = []
     if isinstance(network.setting.faults, OwnCluster):
@@ -62,15 +63,13 @@ def experiments(network: Network, entry: Written, certificate: Path, keys: Path)
         f"curl --cacert {_relative(certificate)} --resolve $host:{address} \\",
         f'  "https://$host/app/journal?key={entry.key}"',
     ]
+    agent = pod_name(network.consortium.members[0].name)
     return [
         *hints,
         Hint("Read an entry as a client:", read),
-        Hint(
-            "Stop a node. If you stop a second one, the operator starts a recovery and waits for the members:", [kill]
-        ),
-        Hint(
-            "List the members' keys, which you need to vote and to submit recovery shares:", [f"ls {_relative(keys)}"]
-        ),
+        Hint("Read an agent's audit log:", [f"{_command(kubectl)} exec {agent} -- cat /state/audit.jsonl"]),
+        Hint("Stop a node. If you stop a second one, the operator and the agents recover the service again:", [kill]),
+        Hint("List the members' keys, which you need to act as a member:", [f"ls {_relative(keys)}"]),
     ]
 
 

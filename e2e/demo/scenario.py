@@ -9,16 +9,21 @@ from typing import TypeVar
 
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.states import TransactionStatus
-from e2e.demo import progress_table, timeline
+from ccf_operator.member.records import Witnessed
+from ccf_operator.model.txid import TxID
+from e2e.demo import manifests, progress_table, timeline
+from e2e.demo.agent_pods import OLD_SERVICE_DOWN_FOR, AgentPods
+from e2e.demo.agent_watch import AgentWatch
 from e2e.demo.consortium_actions import ConsortiumActions
 from e2e.demo.formatting import seconds
 from e2e.demo.screen import Screen
 from e2e.demo.status_diff import Tone
-from e2e.demo.status_watch import Follower
+from e2e.demo.status_watch import Follower, Stuck
 from e2e.demo.timeline import CREATION, RECOVERY, Who
 from e2e.harness.client import Written
 from e2e.harness.consortium import NodeInterface, patiently
 from e2e.harness.network import Network
+from e2e.harness.waiting import eventually
 
 START_WITHIN, RECOVER_WITHIN, NOTICE_WITHIN = 300.0, 300.0, 120.0
 """Timeouts in seconds: for pods to start, for a recovery step to finish, and for the operator to detect a change."""
@@ -29,19 +34,21 @@ T = TypeVar("T")
 class Scenario:
     """One run of the scenario on one network."""
 
-    def __init__(self, network: Network, screen: Screen) -> None:
-        self._network, self._screen = network, screen
+    def __init__(self, network: Network, agents: AgentPods, screen: Screen) -> None:
+        self._network, self._agents, self._screen = network, agents, screen
         self._follower = Follower(network, screen)
         self._consortium = ConsortiumActions(network.consortium, screen)
+        self._watch = AgentWatch(agents.audit_logs, screen)
         self._milestones: dict[str, datetime] = {}
 
     def run(self) -> None:
         """Run every step in an existing, empty namespace. Raises NeedsPerson, Stuck, Lost or the error of a step."""
         self._open_network()
+        self._start_agents()
         self._write_entries()
         self._stop_one_node()
         self._lose_quorum()
-        self._accept_recovery()
+        self._watch_agents()
         self._verify_entries()
         self._show_timings()
 
@@ -62,6 +69,27 @@ class Scenario:
         self._screen.say("operator", f"All {network.nodes} nodes are ready.", Tone.GOOD)
         self._consortium.install_app(network.interface())
 
+    def _start_agents(self) -> None:
+        self._screen.chapter("Start an agent for each member")
+        interface = self._network.interface()
+        join_policy = self._patiently(
+            "Reading the join policy", lambda: interface.ask(lambda client: client.get("/gov/service/join-policy"))
+        )
+        manifests.create(self._network.kubectl, self._agents.objects(interface.service_certificate, join_policy))
+        self._screen.say("kubectl", f"Created the agents. They connect to {self._agents.url}.")
+        self._screen.say(
+            "demo",
+            "The agents' policy accepts the Virtual platform (acceptVirtual). Do not accept it in production. Its "
+            "attestation proves nothing, so the cluster's administrator could obtain the shares and decrypt the "
+            "ledger. For the same reason, real members run their agents outside this cluster.",
+            Tone.ASK,
+        )
+        self._screen.say(
+            "demo", f"The agents sign only after the old service is down for {OLD_SERVICE_DOWN_FOR} (default: 2m)."
+        )
+        for member, seen in self._wait_for_witnesses("Waiting for the agents to start").items():
+            self._screen.say(member, f"The agent witnesses the service with key {seen.identity.key}.", Tone.GOOD)
+
     def _write_entries(self) -> None:
         self._screen.chapter("Write entries as a client")
         self._write(self._network.interface(), 3)
@@ -76,6 +104,8 @@ class Scenario:
         )
         kept = self._write(self._network.interface(primary), 3)
         self._screen.say("client", f"Transaction {kept.tx_id} is committed, so it must survive the recovery.")
+        for member, seen in self._wait_for_witnesses("Waiting for the agents to record it", kept).items():
+            self._screen.say(member, f"The agent recorded TxID {seen.tx_id}, and refuses any ledger that lacks it.")
 
     def _lose_quorum(self) -> None:
         self._screen.chapter("Stop a second node: the service loses quorum")
@@ -91,25 +121,18 @@ class Scenario:
         self._screen.progress(progress_table.candidates(chosen.attempt))
         self._follower.until(
             "Waiting for the other candidates to stop and for new nodes to join",
-            _in_phase(Phase.AWAITING_MEMBERS),
+            _was_offered,
             within=RECOVER_WITHIN,
         )
 
-    def _accept_recovery(self) -> None:
-        self._screen.chapter("Accept the recovered service as the members")
-        asked = self._follower.until(
-            "Waiting for phase AwaitingMembers", _in_phase(Phase.AWAITING_MEMBERS), within=NOTICE_WITHIN
-        )
-        assert asked.attempt is not None
-        assert asked.attempt.winner is not None
-        winner = asked.attempt.winner
-        interface = self._network.interface(winner.node, winner.service_certificate)
-        self._consortium.accept_recovery(interface)
-        self._mark("accepted")
-        self._consortium.submit_shares(interface)
-        self._mark("shares")
+    def _watch_agents(self) -> None:
+        self._screen.chapter("The agents check the recovered service and open it")
+        self._screen.say("demo", "The demo signs nothing now. It shows the audit log of each member's agent.")
         self._follower.until(
-            "Waiting for the service to decrypt its ledger and open", self._serves(recoveries=1), within=RECOVER_WITHIN
+            "Waiting for the agents to open the service",
+            self._serves(recoveries=1),
+            within=RECOVER_WITHIN,
+            meanwhile=self._watch.poll,
         )
         self._mark("servesAgain")
         self._screen.say("operator", f"All {self._network.nodes} nodes are ready again.", Tone.GOOD)
@@ -132,7 +155,13 @@ class Scenario:
         everything = f"All {len(client.committed)} entries are committed and have their original values."
         self._expect(not missing, everything if not missing else f"These entries are missing: {missing}.")
         self._mark("readBack")
-        self._write(interface, 1)
+        latest = self._write(interface, 1)
+        witnesses = self._wait_for_witnesses("Waiting for the agents to follow the recovered service", latest)
+        self._watch.poll()
+        self._milestones |= self._watch.milestones(network.consortium.threshold)
+        for member, seen in witnesses.items():
+            signed = self._watch.describe_signed(member)
+            self._screen.say(member, f"The agent now witnesses the service with key {seen.identity.key}. {signed}")
 
     def _show_timings(self) -> None:
         self._screen.chapter("Timings")
@@ -143,12 +172,24 @@ class Scenario:
         self._screen.text("From the loss of quorum until the last entry was verified:")
         taken = timeline.steps(RECOVERY, milestones, "killed")
         self._screen.steps(taken)
-        members = timeline.share(taken, Who.MEMBERS)
+        agents = timeline.share(taken, Who.AGENTS)
         self._screen.text(
             f"The service reopened {seconds((milestones['open'] - milestones['killed']).total_seconds())} after it "
-            f"lost quorum. The members' steps took {seconds(members)} of that time. Real members can take as long as "
-            "they need, because the operator waits without a timeout."
+            f"lost quorum, without a manual step. The agents' steps took {seconds(agents)} of that time."
         )
+
+    def _wait_for_witnesses(self, what: str, entry: Written | None = None) -> dict[str, Witnessed]:
+        """Return the agents' records as soon as each has a TxID, which must not precede `entry`."""
+
+        def read() -> dict[str, Witnessed]:
+            records = self._agents.witnessed()
+            for member, seen in records.items():
+                if seen.tx_id is None or (entry is not None and seen.tx_id < TxID.parse(entry.tx_id)):
+                    raise Stuck(f"The agent of {member} has recorded only TxID {seen.tx_id}.")
+            return records
+
+        with self._screen.waiting(what):
+            return eventually(what, read, within=START_WITHIN, every=1)
 
     def _kill(self, pod: str) -> None:
         self._network.setting.faults.kill_process(self._network.kubectl, pod)
@@ -185,6 +226,12 @@ class Lost(Exception):
 
 def _in_phase(phase: Phase) -> Callable[[NetworkStatus], bool]:
     return lambda status: status.phase is phase
+
+
+def _was_offered(status: NetworkStatus) -> bool:
+    """Return whether the members were offered the recovered service. The agents can accept it between two polls."""
+    is_accepted = status.attempt is not None and status.attempt.timeline.accepted_at is not None
+    return status.phase is Phase.AWAITING_MEMBERS or is_accepted or status.recoveries > 0
 
 
 def _describe(missing: list[Written]) -> str:

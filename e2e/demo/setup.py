@@ -15,7 +15,8 @@ from subprocess import SubprocessError
 from rich.console import Console
 
 from e2e.cluster.binaries import binaries_directory
-from e2e.demo import existing_cluster, keys, next_steps
+from e2e.demo import existing_cluster, keys, manifests, next_steps
+from e2e.demo.agent_pods import AgentPods
 from e2e.demo.cleanup import clean
 from e2e.demo.consent import NotConfirmed, select_target
 from e2e.demo.next_steps import Hint
@@ -107,14 +108,15 @@ class Demo:
     def run(self) -> None:
         """Prepare the cluster, run the scenario, and show the next steps."""
         self._screen.chapter("Prepare the cluster and the operator")
-        network, operator = self._prepare_existing() if self._uses_existing_cluster() else self._prepare_own()
+        agents, operator = self._prepare_existing() if self._uses_existing_cluster() else self._prepare_own()
+        network = agents.network
         self._screen.say("demo", "The operator is running.", Tone.GOOD)
         self._screen.say("demo", describe_ccf(os.environ))
         keys.write(network.consortium.members, BUILD / "members")
-        Scenario(network, self._screen).run()
+        Scenario(network, agents, self._screen).run()
         certificate = BUILD / "service_cert.pem"
         certificate.write_text(network.identity()["service_cert.pem"])
-        self._screen.chapter("The network is still running")
+        self._screen.chapter("The network and the agents are still running")
         self._show(next_steps.inspection(network.kubectl, network.name, operator))
         self._show(next_steps.experiments(network, network.client.committed[-1], certificate, BUILD / "members"))
         self._show(next_steps.removal(network.kubectl))
@@ -148,17 +150,18 @@ class Demo:
         self._screen.text("A local test cluster requires root and Go, so the demo uses your kubeconfig instead.")
         return True
 
-    def _prepare_own(self) -> tuple[Network, existing_cluster.OperatorName]:
+    def _prepare_own(self) -> tuple[AgentPods, existing_cluster.OperatorName]:
         self._hints = next_steps.after_failed_start()
         with self._preparing() as say:
-            setting = prepare(say).in_namespace(NAMESPACE)
+            environment = prepare(say)
+        setting = environment.in_namespace(NAMESPACE)
         operator = (OPERATOR_NAMESPACE, RELEASE)
         self._suggest_inspection(setting.kubectl, operator)
         clean(setting.kubectl, self._screen)
         setting.kubectl.run("create", "namespace", NAMESPACE)
-        return Network(setting), operator
+        return AgentPods(Network(setting), environment.helm, environment.operator_image), operator
 
-    def _prepare_existing(self) -> tuple[Network, existing_cluster.OperatorName]:
+    def _prepare_existing(self) -> tuple[AgentPods, existing_cluster.OperatorName]:
         target = select_target(os.environ, NAMESPACE)
         existing_cluster.approve_installation(target, os.environ, self._screen)
         self._hints = next_steps.removal(target.kubectl)
@@ -167,9 +170,12 @@ class Demo:
             self._suggest_inspection(target.kubectl, operator)
             existing_cluster.wait_for_operator(target.kubectl, operator)
         spec = {"pods": {"hostSpread": "Preferred"}}  # kind and minikube have one Kubernetes node by default.
-        if storage_class := os.environ.get("STORAGE_CLASS"):
+        if storage_class := os.environ.get("STORAGE_CLASS", ""):
             spec["storage"] = {"storageClassName": storage_class}
-        return Network(existing_setting(target.kubectl, image), spec=spec), operator
+        network = Network(existing_setting(target.kubectl, image), spec=spec)
+        deployment = target.kubectl.within(operator[0]).get("deployment", operator[1])
+        operator_image = manifests.variables(deployment)["CCF_OPERATOR_IMAGE"]
+        return AgentPods(network, manifests.find_helm(), operator_image, storage_class), operator
 
     @contextmanager
     def _preparing(self) -> Iterator[Say]:

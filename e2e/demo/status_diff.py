@@ -36,14 +36,18 @@ _RESULTS = {AttemptResult.SUCCEEDED: Tone.GOOD}
 
 
 def changes(before: NetworkStatus, after: NetworkStatus) -> list[StatusChange]:
-    """Return the changes in the order in which they happen: nodes, quorum, attempt, phase and next step."""
+    """Return the changes in the order in which they happen: nodes, quorum, attempt, phase and next step.
+
+    The next step of a recovery is omitted, because the agents perform it.
+    """
+    has_next_step = after.attempt is None and after.next_step != before.next_step
     return [
         *_nodes(before, after),
         *_quorum(before, after),
         *_attempt(before.attempt, after),
         *_ended_attempts(before.history, after.history),
         *_phase(before, after),
-        *(next_step_lines(after.next_step) if after.next_step != before.next_step else ()),
+        *(next_step_lines(after.next_step) if has_next_step else ()),
     ]
 
 

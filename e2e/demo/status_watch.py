@@ -51,23 +51,34 @@ class Follower:
         self._status = NetworkStatus()
         self._blocked_since: float | None = None
 
-    def until(self, what: str, done: Callable[[NetworkStatus], object], *, within: float) -> NetworkStatus:
-        """Return the status as soon as `done(status)` is true. Raises NeedsPerson or Stuck."""
+    def until(
+        self,
+        what: str,
+        done: Callable[[NetworkStatus], object],
+        *,
+        within: float,
+        meanwhile: Callable[[], object] = lambda: None,
+    ) -> NetworkStatus:
+        """Return the status as soon as `done(status)` is true. Raises NeedsPerson or Stuck.
+
+        `meanwhile` runs after each read and before its changes are printed, so it can print what caused them.
+        """
         deadline = time.monotonic() + within
         with self._screen.waiting(what) as wait:
             while True:
-                status = self._read_status(wait)
+                status = self._read_status(wait, meanwhile)
                 if status is not None and done(status):
                     return status
                 self._raise_if_stuck(what, deadline, within)
                 time.sleep(self._every)
 
-    def _read_status(self, wait: Wait) -> NetworkStatus | None:
+    def _read_status(self, wait: Wait, meanwhile: Callable[[], object]) -> NetworkStatus | None:
         try:
             status = NetworkStatus.model_validate(self._network.status())
         except (KubectlFailed, subprocess.TimeoutExpired) as problem:
             wait.show(f"kubectl: {problem}")
             return None
+        meanwhile()
         for item in status_diff.changes(self._status, status):
             self._screen.say("operator", item.text, item.tone)
         self._status = status

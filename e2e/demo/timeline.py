@@ -1,7 +1,7 @@
-"""This module calculates the duration of each step from the operator's timestamps and the demo's clock.
+"""This module calculates the duration of each step from the clocks of the operator, the agents and the demo.
 
-On the local test cluster, both use the same clock. On other clusters, clock skew distorts the steps that use a
-timestamp from each. A negative duration is shown as zero.
+On the local test cluster, all use the same clock. On other clusters, clock skew distorts the steps that use two
+of them. A negative duration is shown as zero.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ class Who(StrEnum):
 
     OPERATOR = "operator"
     MEMBERS = "members"
+    AGENTS = "agents"
     CLIENT = "client"
 
 
@@ -60,8 +61,8 @@ RECOVERY = (
     Link("choose the winner", Who.OPERATOR, "chosen", ("recovered",)),
     Link("stop other candidates", Who.OPERATOR, "losersGone", ("chosen",)),
     Link("join new nodes", Who.OPERATOR, "joined", ("chosen",)),
-    Link("accept the service", Who.MEMBERS, "accepted", ("joined", "losersGone")),
-    Link("submit shares", Who.MEMBERS, "shares", ("accepted",)),
+    Link("check and vote", Who.AGENTS, "accepted", ("joined", "losersGone")),
+    Link("submit shares", Who.AGENTS, "shares", ("accepted",)),
     Link("decrypt and open", Who.OPERATOR, "open", ("shares",)),
     Link("wait for all nodes", Who.OPERATOR, "servesAgain", ("open",)),
     Link("verify entries", Who.CLIENT, "readBack", ("servesAgain",)),
@@ -78,6 +79,7 @@ def milestones(timeline: Timeline) -> dict[str, datetime]:
         "chosen": timeline.chosen_at,
         "losersGone": timeline.losers_gone_at,
         "joined": timeline.joined_at,
+        "accepted": timeline.accepted_at,
         "open": timeline.open_at,
     }
     return {name: at for name, at in found.items() if at is not None}

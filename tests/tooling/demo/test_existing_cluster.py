@@ -57,7 +57,7 @@ def test_without_root_and_without_approval_only_the_kubeconfig_is_read(
     [call] = calls()
     assert call[3:5] == ["config", "view"]
     output = capsys.readouterr().out
-    assert all(fact in output for fact in ("kind-dev", SERVER, "ccf-demo-operator", "CRDs"))
+    assert all(fact in output for fact in ("kind-dev", SERVER, "ccf-demo-operator", "CRDs", "agents", "PVC"))
 
 
 def test_approval_is_the_word_yes_or_the_name_of_the_context(stubs, monkeypatch) -> None:

@@ -131,3 +131,8 @@ def test_what_is_asked_of_people_is_told_when_it_changes() -> None:
 def test_phases_are_told_with_their_message(wording) -> None:
     running = NetworkStatus(phase=Phase.RUNNING, message="the service is open")
     check(changes(NOTHING, running), wording, (Tone.GOOD, "Running the service is open"))
+
+
+def test_the_members_get_no_instructions_during_a_recovery() -> None:
+    recovering = NetworkStatus(attempt=attempt())
+    assert changes(recovering, recovering.model_copy(update={"next_step": "vote"})) == []

@@ -57,7 +57,7 @@ def test_time_lines_need_their_start() -> None:
 
 def test_time_that_steps_share_counts_once() -> None:
     assert share(steps(RECOVERY, WHOLE, "killed"), Who.OPERATOR) == 16
-    assert share(steps(RECOVERY, WHOLE, "killed"), Who.MEMBERS) == 3
+    assert share(steps(RECOVERY, WHOLE, "killed"), Who.AGENTS) == 3
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,42 @@
+"""An unattended recovery: the operator recovers the network, and the members' agents open it."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from ccf_operator.model import names
+from e2e.harness.agents import Agent, virtual_policy
+from e2e.harness.network import Network
+from e2e.harness.tx_ids import tx_id
+
+
+def policy(join_policy: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a policy with no waiting time for the old service, and with the default poll interval."""
+    return {key: value for key, value in virtual_policy(join_policy).items() if key != "pollInterval"}
+
+
+@contextmanager
+def running_agents(network: Network) -> Iterator[Sequence[Agent]]:
+    """Run an agent for each member at the governance Service. They have witnessed every write when the block starts."""
+    address = network.kubectl.get("service", names.governance_service(network.name))["spec"]["clusterIP"]
+    url, interface = f"https://{address}:{names.CLIENT_PORT}", network.interface()
+    settings = policy(interface.ask(lambda client: client.get("/gov/service/join-policy")))
+    with tempfile.TemporaryDirectory(prefix="ccf-bench-") as directory, ExitStack() as stack:
+        agents = [
+            stack.enter_context(
+                Agent(Path(directory, member.name), member, url, interface.service_certificate, settings)
+            )
+            for member in network.consortium.members
+        ]
+        wait_until_witnessed(network, agents)
+        yield agents
+
+
+def wait_until_witnessed(network: Network, agents: Sequence[Agent]) -> None:
+    """Wait until every agent has witnessed the client's last write."""
+    for agent in agents:
+        agent.wait_for_witness(tx_id(network.client.committed[-1].tx_id)[1])

@@ -1,4 +1,4 @@
-"""Build a release: the image, the single-file plugin, its krew manifest, the chart, install.yaml and SBOMs.
+"""Build a release: the image, the single-file plugin, its krew manifest, the charts, install.yaml and SBOMs.
 
 Run: python -m hack.release build/release
 
@@ -31,7 +31,7 @@ import yaml
 from hack import install_manifest
 
 ROOT = Path(__file__).resolve().parents[1]
-CHART = ROOT / "charts" / "ccf-operator"
+CHARTS = (ROOT / "charts" / "ccf-operator", ROOT / "charts" / "ccf-member-agent")
 DOWNLOADS = "https://registry.example/ccf-operator/releases"
 """The default URL from which users download releases. `RELEASE_URL` overrides it."""
 _EPOCH = "315532800"
@@ -58,10 +58,10 @@ def archive(files: Mapping[str, bytes], executable: frozenset[str] = frozenset()
     return gzip.compress(packed.getvalue(), mtime=0)
 
 
-def chart() -> bytes:
-    """Return the packaged chart for `helm install`."""
-    files = (file for file in CHART.rglob("*") if file.is_file())
-    return archive({f"{CHART.name}/{file.relative_to(CHART)}": file.read_bytes() for file in files})
+def chart(directory: Path) -> bytes:
+    """Return a packaged chart for `helm install`."""
+    files = (file for file in directory.rglob("*") if file.is_file())
+    return archive({str(file.relative_to(directory.parent)): file.read_bytes() for file in files})
 
 
 def image() -> bytes:
@@ -144,7 +144,7 @@ def main(directory: Path) -> None:
         f"ccf-operator-{version()}-image.tar": image(),
         packed: program,
         "ccf.yaml": krew_manifest(packed, hashlib.sha256(program).hexdigest()).encode(),
-        f"ccf-operator-{version()}.tgz": chart(),
+        **{f"{source.name}-{version()}.tgz": chart(source) for source in CHARTS},
         "install.yaml": install.encode(),
         "ccf-operator.cdx.json": bill_of_materials(ROOT / "requirements.lock"),
         "kubectl-ccf.cdx.json": bill_of_materials(ROOT / "hack/requirements/plugin.lock"),

@@ -1,4 +1,4 @@
-"""The two distributions and the chart agree with each other and with the source."""
+"""The two distributions and the charts agree with each other and with the source."""
 
 from __future__ import annotations
 
@@ -22,7 +22,15 @@ SOURCE = ROOT / "operator"
 FULL = tomllib.loads((ROOT / "pyproject.toml").read_text())
 SMALL = tomllib.loads((ROOT / "plugin/pyproject.toml").read_text())
 REQUIRED = [Requirement(text) for text in SMALL["project"]["dependencies"]]
-DISTRIBUTIONS = {"yaml": "pyyaml", "quickjs": "quickjs-ng", "pydantic_core": "pydantic", "httpcore": "httpx"}
+DISTRIBUTIONS = {
+    "typing_extensions": "pydantic",
+    "yaml": "pyyaml",
+    "quickjs": "quickjs-ng",
+    "pydantic_core": "pydantic",
+    "h11": "httpx",
+    "httpcore": "httpx",
+    "prometheus_client": "prometheus-client",
+}
 """Modules that are installed through a distribution with another name."""
 MODULES = {
     ".".join(file.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): file
@@ -45,8 +53,8 @@ def imports_of(module):
 
 
 def libraries_of_the_plugin():
-    """Map each distribution that the plugin can import to one module that imports it."""
-    pending = [name for name in MODULES if name.startswith("ccf_operator.cli")]
+    """Map each distribution that the plugin or the member agent can import to one module that imports it."""
+    pending = [name for name in MODULES if name.startswith(("ccf_operator.cli", "ccf_operator.agent"))]
     seen, libraries = set(pending), {}
     while pending:
         module = pending.pop()
@@ -82,14 +90,15 @@ def test_both_distributions_install_the_same_files():
     assert SMALL["project"]["scripts"].items() <= FULL["project"]["scripts"].items()
 
 
-@pytest.mark.parametrize("script", ["ccf-operator", "kubectl-ccf", "kubectl_complete-ccf"])
+@pytest.mark.parametrize("script", ["ccf-member-agent", "ccf-operator", "kubectl-ccf", "kubectl_complete-ccf"])
 def test_console_scripts_point_to_functions(script):
     assert callable(pkgutil.resolve_name(FULL["project"]["scripts"][script]))
 
 
 def test_everything_has_the_version_of_the_source():
-    chart = yaml.safe_load((release.CHART / "Chart.yaml").read_text())
-    assert {chart["version"], chart["appVersion"], release.version()} == {__version__}
+    for directory in release.CHARTS:
+        chart = yaml.safe_load((directory / "Chart.yaml").read_text())
+        assert {chart["version"], chart["appVersion"], release.version()} == {__version__}
     for project in (FULL, SMALL):
         assert project["tool"]["setuptools"]["dynamic"]["version"] == {"attr": "ccf_operator.__version__"}
     assert set(re.findall(r"(?:ccf-operator:|image\.tag=)(\S+)", (ROOT / "README.md").read_text())) == {__version__}

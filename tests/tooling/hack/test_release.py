@@ -6,6 +6,7 @@ import os
 import tarfile
 from pathlib import Path
 
+import pytest
 import yaml
 
 from hack import release
@@ -19,10 +20,26 @@ def test_an_archive_depends_on_names_and_contents_alone() -> None:
         assert [(entry.name, entry.mode) for entry in tar] == [("a", 0o755), ("b", 0o644)]
 
 
-def test_the_packaged_chart_is_the_same_after_its_files_were_touched() -> None:
-    before = hashlib.sha256(release.chart()).digest()
-    os.utime(release.CHART / "Chart.yaml")
-    assert hashlib.sha256(release.chart()).digest() == before
+@pytest.mark.parametrize("chart", release.CHARTS, ids=lambda chart: chart.name)
+def test_the_packaged_chart_is_the_same_after_its_files_were_touched(chart: Path) -> None:
+    before = hashlib.sha256(release.chart(chart)).digest()
+    os.utime(chart / "Chart.yaml")
+    assert hashlib.sha256(release.chart(chart)).digest() == before
+
+
+def test_a_release_contains_every_chart(tmp_path, monkeypatch):
+    monkeypatch.setattr(release.install_manifest, "build", lambda _: "")
+    for slow_step in ("plugin", "image", "bill_of_materials"):
+        monkeypatch.setattr(release, slow_step, lambda *_: b"")
+    release.main(tmp_path)
+    for chart in (ROOT / "charts").iterdir():
+        package = tmp_path / f"{chart.name}-{release.version()}.tgz"
+        with tarfile.open(package) as tar:
+            assert {f"{chart.name}/Chart.yaml", f"{chart.name}/templates/_helpers.tpl"} <= set(tar.getnames())
+        assert (
+            f"{hashlib.sha256(package.read_bytes()).hexdigest()}  {package.name}\n"
+            in (tmp_path / "SHA256SUMS").read_text()
+        )
 
 
 def test_the_manifest_names_the_archive_and_its_digest() -> None:

@@ -1,0 +1,20 @@
+{{- if not .Values.state.existingClaim }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "ccf-member-agent.claimName" . }}
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "ccf-member-agent.labels" . | nindent 4 }}
+  # The state records which service the agent signed for. Without it, the agent could sign for a second fork.
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  accessModes: [{{ .Values.state.accessMode }}]
+  {{- with .Values.state.storageClassName }}
+  storageClassName: {{ . | quote }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ .Values.state.size | quote }}
+{{- end }}

@@ -1,0 +1,48 @@
+"""The `ccf-member-agent` program."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from collections.abc import Sequence
+
+from ccf_operator.agent.options import parser
+from ccf_operator.model.user_text import BadInput
+
+
+def execute(arguments: Sequence[str]) -> int:
+    """Run a command, and return its exit code: 2 for bad input, and 1 for any other failure."""
+    options = parser().parse_args(arguments)
+    from ccf_operator.agent import commands  # slow to import
+
+    handlers = {
+        "run": commands.run,
+        "status": commands.status,
+        "trust": commands.trust,
+        "reserve-share": commands.reserve_share,
+    }
+    try:
+        return handlers[options.command](options)
+    except BadInput as error:
+        print(f"Error: {error}.", file=sys.stderr)
+        return 2
+    except OSError as error:
+        fix = "Check that it is a directory, that this user can write to it, and that the disk has space"
+        print(f"Error: Cannot use {options.state_dir}: {error.strerror or error}. {fix}.", file=sys.stderr)
+        return 1
+
+
+def main() -> None:
+    """Run the program."""
+    # The first process of a container ignores a signal that has no handler. The loop installs its own later.
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, lambda received, _frame: sys.exit(128 + received))
+    code = execute(sys.argv[1:])
+    if sys.argv[1] == "run" and code == 0:
+        os._exit(0)  # a normal exit would wait for a DNS lookup that hangs in a thread
+    sys.exit(code)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,95 @@
+"""Reads and validates the files and commands that the command line names. Nothing here changes a file."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import sys
+from argparse import Namespace
+from dataclasses import dataclass
+from pathlib import Path
+
+from ccf_operator.agent.external_command import KeyFailure, parse_command
+from ccf_operator.agent.keys import Keys, Operation, file_decrypter, file_signer
+from ccf_operator.agent.policy_file import parse_agent_policy
+from ccf_operator.agent.settings import Mode, Settings
+from ccf_operator.member.connection import parse_url
+from ccf_operator.member.credentials import read_certificate
+from ccf_operator.model import limits
+from ccf_operator.model.user_text import BadInput, too_large
+
+
+@dataclass(frozen=True)
+class Configuration:
+    """Everything that `run` needs except the state. `keys` is None in Observe mode."""
+
+    url: str
+    other_urls: tuple[str, ...]
+    settings: Settings
+    keys: Keys | None
+    policy_digest: str
+
+
+def load(options: Namespace) -> Configuration:
+    """Return the configuration for the options of `run`. Raises BadInput."""
+    url = parse_url(options.url)
+    content = read(options.policy, "--policy", limits.AGENT_POLICY)
+    policy = parse_agent_policy(content, str(options.policy))
+    keys, member_id = None, None
+    if policy.mode is Mode.ACT:
+        keys = _keys(options)
+        member_id = keys.certificate.member_id
+    elif options.cert is not None:
+        member_id = read_certificate(read(options.cert, "--cert"), str(options.cert)).member_id
+    settings = Settings(
+        mode=policy.mode,
+        attestation=policy.attestation,
+        member_id=member_id,
+        old_service_down_for=policy.old_service_down_for,
+        accept_minority_threshold=policy.accept_minority_threshold,
+        poll_interval=policy.poll_interval,
+    )
+    return Configuration(url, policy.other_urls, settings, keys, hashlib.sha256(content).hexdigest())
+
+
+def _keys(options: Namespace) -> Keys:
+    fix = "Add it, or set mode: Observe in the policy"
+    if options.cert is None:
+        raise BadInput("Act mode needs --cert", fix)
+    if options.key is None and options.sign_command is None:
+        raise BadInput("Act mode needs --key or --sign-command", fix)
+    if options.enc_key is None and options.decrypt_command is None and not options.no_share:
+        raise BadInput("Act mode needs --enc-key or --decrypt-command", "If the member has no share, use --no-share")
+    public = read(options.cert, "--cert")
+    if options.key is not None:
+        private = public if options.key == options.cert else read(options.key, "--key")  # a pipe is read once
+        certificate, signer = file_signer(public, str(options.cert), private, str(options.key))
+    else:
+        certificate = read_certificate(public, str(options.cert))
+        signer = parse_command(options.sign_command, "--sign-command", options.command_timeout).run
+    decrypter: Operation | None = None
+    if options.enc_key is not None:
+        decrypter = file_decrypter(read(options.enc_key, "--enc-key"), str(options.enc_key))
+    elif options.decrypt_command is not None:
+        decrypter = parse_command(options.decrypt_command, "--decrypt-command", options.command_timeout).run
+    keys = Keys(certificate, signer, decrypter)
+    try:
+        asyncio.run(keys.test_signer())
+    except KeyFailure as error:
+        fix = "To see the command's own errors, run it with any text on its standard input"
+        raise BadInput(f"The test of the signer failed. {error}", fix) from None
+    return keys
+
+
+def read(file: Path, option: str, limit: limits.Limit = limits.KEY_FILE) -> bytes:
+    """Return the content of the file that `option` names, or the standard input for `-`. Raises BadInput."""
+    try:
+        if str(file) == "-":
+            return limits.read_stream(sys.stdin.buffer, limit, "The standard input") if sys.stdin else b""
+        return limits.read_file(file, limit)
+    except limits.LimitExceeded as error:
+        raise too_large(error) from None
+    except OSError as error:
+        # The path is not shown if it could be the content of a key, which was passed by mistake.
+        shown = f" ({file})" if len(str(file)) <= 200 and "-----" not in str(file) else ""
+        raise BadInput(f"Cannot read {option}{shown}: {error.strerror}", "Check the path and its permissions") from None

@@ -1,0 +1,257 @@
+"""The agent's loop: observe, decide, store the state, write the audit log, and only then sign."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import time
+import traceback
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import Any
+
+from ccf_operator.agent import acting, audit_entries, audit_log, log, member_requests
+from ccf_operator.agent.audit_log import Event
+from ccf_operator.agent.decide import ActionKind, Decision, Verdict, decide
+from ccf_operator.agent.external_command import KeyFailure
+from ccf_operator.agent.keys import Keys
+from ccf_operator.agent.memory import Memory
+from ccf_operator.agent.observation import Observation
+from ccf_operator.agent.observing import observe
+from ccf_operator.agent.report import Problem, Report
+from ccf_operator.agent.self_test import self_test
+from ccf_operator.agent.settings import Settings
+from ccf_operator.agent.state_directory import StateDirectory
+from ccf_operator.ccf.governance.gov_api import GovernanceClient, Refusal
+from ccf_operator.ccf.governance.messages import MessageType
+from ccf_operator.member.agent_state import State, Stored
+from ccf_operator.member.connection import Connection
+from ccf_operator.member.records import ServiceView
+from ccf_operator.model.text import printable_line
+from ccf_operator.model.user_text import BadInput
+
+SELF_TEST_INTERVAL = 3600.0
+SELF_TEST_RETRY = 60.0
+LONGEST_POLL = 15.0
+"""Seconds that a poll needs if every address times out. Any further delay does not count as waiting time."""
+PATIENCE = 60.0
+"""For how many seconds reading or sending can fail before the agent alerts. Elections cause shorter failures."""
+_REQUEST_INTERVAL = 1.0
+"""How often a waiting agent looks for a request from `trust` or `reserve-share`, in seconds."""
+
+
+class Agent:
+    """Polls one service for one member. The caller holds the lock of `directory`. `keys` is None in Observe mode."""
+
+    def __init__(
+        self,
+        url: str,
+        other_urls: Sequence[str],
+        settings: Settings,
+        keys: Keys | None,
+        directory: StateDirectory,
+        stored: Stored,
+    ) -> None:
+        self._url, self._other_urls, self._settings, self._keys = url, other_urls, settings, keys
+        self._directory, self._member = directory, stored.member
+        self._state = stored.state
+        """Can be ahead of the disk while that is full, but never when the agent signs."""
+        self._saved: State | None = stored.state
+        """The state on the disk, or None if it must be written again."""
+        self._memory = Memory()
+        self._logged: object = None
+        self._audited: object = None
+        self._tested: object = None
+        self._test_due = 0.0
+        self._poll_due = math.inf
+        self._failing_since: dict[Problem, float] = {}
+        self._signed = Counter[MessageType]()
+        self.report = Report(settings.mode, settings.member_id, stored.state.witnessed)
+        """Replaced as a whole, because another thread reads it."""
+
+    async def run(self) -> None:
+        """Poll until the task is cancelled."""
+        while True:
+            deadline = await self.poll() + time.monotonic()
+            while (remaining := deadline - time.monotonic()) > 0:
+                await asyncio.sleep(min(remaining, _REQUEST_INTERVAL))
+                if self._directory.pending_requests():
+                    break
+
+    async def poll(self) -> float:
+        """Poll once, and return the number of seconds until the next poll. Raises nothing."""
+        try:
+            self._apply_requests()
+            observing = observe(self._url, self._other_urls, self._state, self._settings.member_id)
+            async with observing as (observation, connection):
+                overdue = max(observation.at - self._poll_due, 0.0)
+                delay = await self._handle(replace(observation, unobserved=overdue), connection)
+        except (OSError, BadInput) as error:
+            self._memory = replace(self._memory, attempts={})  # the agent acts as soon as the disk is repaired
+            cause = getattr(error, "strerror", None) or error
+            self._set_problem(
+                Problem.STORAGE, f"The agent signs nothing until it can use {self._directory.path}: {cause}"
+            )
+            return self._settings.poll_interval
+        except Exception as error:
+            self._memory = replace(self._memory, silent_since={})
+            # The exception's message is left out, because it could contain a share.
+            where = traceback.extract_tb(error.__traceback__)[-1]
+            message = f"{type(error).__name__} at {where.filename}:{where.lineno}. Report this as a bug."
+            self._set_problem(Problem.INTERNAL, message)
+            return self._settings.poll_interval
+        self._set_problem(Problem.STORAGE, None)
+        self._set_problem(Problem.INTERNAL, None)
+        return delay
+
+    def _apply_requests(self) -> None:
+        for request in self._directory.pending_requests():
+            self._saved, self._memory = None, Memory()
+            stored, service = member_requests.apply(self._directory, request, Stored(self._state, self._member))
+            self._state = stored.state
+            if service is not None:
+                log.info("Applied the member's request", request=request, service=service)
+
+    async def _handle(self, observation: Observation, connection: Connection | None) -> float:
+        """Decide and act. An OSError from the state directory ends this before anything is signed."""
+        basis = self._state
+        decision = decide(basis, observation, self._settings, datetime.now(UTC), self._memory)
+        if decision.memory.situation != self._memory.situation:
+            self._note_outcome(Problem.SENDING, None)
+        self._memory, self._poll_due = decision.memory, observation.at + decision.delay + LONGEST_POLL
+        self._note_outcome(Problem.READING, _reading_failure(observation, decision))
+        is_acting = decision.action is not ActionKind.NOTHING
+        entry = audit_entries.describe(basis, observation, decision)
+        outline = audit_entries.outline(observation, decision)
+        try:
+            if outline != self._logged:
+                _log_decision(entry, decision)
+                self._logged = outline
+            if not is_acting:
+                self._state = decision.state
+            if is_acting or decision.state != self._saved:
+                self._save(decision.state)
+            if outline != self._audited:
+                self._audit(Event.DECISION, **entry)
+                self._audited = outline
+        finally:
+            self._publish(decision, observation)
+        if is_acting:
+            assert connection is not None
+            assert observation.view is not None
+            await self._act(connection.client, observation.view, decision, entry)
+        elif decision.verdict is Verdict.WITNESSING and connection is not None:
+            await self._test_if_due(connection)
+        return decision.delay
+
+    def _save(self, state: State) -> None:
+        self._saved = None
+        self._directory.save(Stored(state, self._member))
+        self._state = self._saved = state
+
+    def _publish(self, decision: Decision, observation: Observation) -> None:
+        report = replace(self.report, decision=decision, error=observation.detail)
+        if self._saved is not None:
+            report = replace(report, witnessed=self._saved.witnessed)
+            if decision.verdict is Verdict.WITNESSING and not observation.is_lagging:
+                report = replace(report, witnessed_at=time.time())
+        self.report = report
+
+    async def _act(
+        self, client: GovernanceClient, view: ServiceView, decision: Decision, entry: dict[str, Any]
+    ) -> None:
+        assert self._keys is not None
+        kind = acting.MESSAGE_TYPES[decision.action]
+        subject = {"message": kind, "service": view.summary.identity.key, "node": view.summary.node_id}
+        self._audit(Event.SIGNING, **subject, **entry)
+        try:
+            message = await acting.sign(self._keys, view, decision)
+            self._signed[kind] += 1
+            self.report = replace(self.report, signed=dict(self._signed))
+            if kind is MessageType.RECOVERY_SHARE:  # both keys have worked
+                self._set_problem(Problem.KEYS, None)
+            result = await acting.send(client, kind, message)
+        except (KeyFailure, acting.RequestFailed) as error:
+            if isinstance(error, KeyFailure):
+                self._set_problem(Problem.KEYS, f"{error}.")
+                self._test_due = 0.0
+            elif error.refusal is Refusal.ALREADY_RECOVERING:  # CCF has enough shares, and is decrypting the ledger
+                self._note_outcome(Problem.SENDING, None)
+            else:
+                self._note_outcome(Problem.SENDING, f"The agent cannot send its {kind}: {error}")
+            log.warning("A message failed", **subject, error=str(error))
+            self._audit(Event.FAILED, **subject, error=str(error))
+        else:
+            self._note_outcome(Problem.SENDING, None)
+            log.info("The service accepted a message", **subject, **result)
+            self._audit(Event.SENT, **subject, **result)
+
+    async def _test_if_due(self, connection: Connection) -> None:
+        witnessed = self._state.witnessed
+        assert witnessed.governance is not None
+        subject = (witnessed.identity.key, witnessed.governance)
+        if subject == self._tested and time.monotonic() < self._test_due:
+            return
+        self._tested, self._test_due = subject, time.monotonic() + SELF_TEST_RETRY
+        self._save(self._state)  # an idle agent writes nothing else that would reveal a full disk
+        results, failure = await self_test(connection, witnessed.governance, self._settings, self._keys)
+        for problem, message in results.items():
+            self._set_problem(problem, message)
+        if failure is not None:
+            log.warning("The self-test did not finish", error=printable_line(str(failure), 500))
+            return
+        self.report = replace(self.report, self_tested_at=time.time())
+        if not any(results.values()):
+            self._test_due = time.monotonic() + SELF_TEST_INTERVAL
+
+    def _audit(self, event: Event, **fields: Any) -> None:
+        try:
+            audit_log.append(self._directory.audit_file, event, **fields)
+        except OSError:
+            self._audited = None  # so that every poll tries to write, and the problem stays visible
+            raise
+
+    def _note_outcome(self, problem: Problem, failure: str | None) -> None:
+        """Report a failure once it has lasted for `PATIENCE`. None means success."""
+        if failure is None:
+            self._failing_since.pop(problem, None)
+            self._set_problem(problem, None)
+            return
+        since = self._failing_since.setdefault(problem, time.monotonic())
+        if problem not in self.report.problems and time.monotonic() - since >= PATIENCE:
+            self._set_problem(problem, failure)
+
+    def _set_problem(self, problem: Problem, message: str | None) -> None:
+        problems = dict(self.report.problems)
+        if problems.pop(problem, None) == message:
+            return
+        if message is None:
+            log.info("A problem is resolved", problem=problem)
+        else:
+            log.error(message, problem=problem)
+            problems[problem] = message
+        self.report = replace(self.report, problems=problems)
+
+
+def _reading_failure(observation: Observation, decision: Decision) -> str | None:
+    """Return why the agent cannot judge a service that responds, or None if it can."""
+    is_stuck = decision.verdict is Verdict.NOT_OPEN and observation.problem is not None
+    if decision.verdict is not Verdict.UNREADABLE and not is_stuck:
+        return None
+    return f"The agent cannot read the service: {observation.detail or 'its status is unknown'}"
+
+
+def _log_decision(entry: dict[str, Any], decision: Decision) -> None:
+    evidence = entry["evidence"]
+    fields = {
+        "service": evidence.get("service", {}).get("key"),
+        "status": evidence.get("service", {}).get("status"),
+        "action": None if decision.action is ActionKind.NOTHING else decision.action,
+        "withheld": None if decision.withheld is ActionKind.NOTHING else decision.withheld,
+        "failed": {one.check: one.message for one in decision.findings if one.check in decision.failed_checks},
+        "error": evidence.get("error", {}).get("message"),
+    }
+    write = log.error if decision.needs_member else log.info
+    write("Decision", verdict=decision.verdict, **{key: value for key, value in fields.items() if value})

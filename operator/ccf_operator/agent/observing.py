@@ -1,0 +1,60 @@
+"""Carries out the reads of one poll, as `observation.plan_reads` lists them."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
+
+from ccf_operator.agent.observation import Observation, Problem, plan_reads
+from ccf_operator.member import reading
+from ccf_operator.member.agent_state import State
+from ccf_operator.member.connection import Connection, connect
+from ccf_operator.member.errors import AccessError, Lagging, RolledBack, Unreachable, Untrusted
+from ccf_operator.member.records import Identity
+from ccf_operator.model.text import printable_line
+
+_PROBLEMS = {Unreachable: Problem.UNREACHABLE, Untrusted: Problem.UNTRUSTED, RolledBack: Problem.ROLLED_BACK}
+
+
+@asynccontextmanager
+async def observe(
+    url: str, other_urls: Sequence[str], state: State, member_id: str | None
+) -> AsyncIterator[tuple[Observation, Connection | None]]:
+    """Yield what one poll found, and its connection, which stays pinned to the node that was read."""
+    async with AsyncExitStack() as stack:
+        connection, failure = None, None
+        try:
+            connection = await stack.enter_async_context(connect(url))
+        except AccessError as error:
+            failure = error
+        summary = connection.summary if connection else None
+        plan = plan_reads(state, summary)
+        # A probe can take seconds, so the view is read after it. The time is that of the probes, so that a node cannot
+        # make the waiting time for the old service pass by responding slowly.
+        answering = await _probe(plan.probe, list(dict.fromkeys((url, *other_urls))))
+        found = Observation(time.monotonic(), summary, answering=answering)
+        try:
+            if connection and plan.view:
+                found = replace(found, view=await reading.read_view(connection, plan.ask, member_id))
+            if connection and plan.witness:
+                found = replace(found, witnessed=await reading.witness(connection, plan.witness))
+        except Lagging:
+            found = replace(found, witnessed=plan.witness, is_lagging=True)
+        except AccessError as error:
+            failure = error
+        if failure is not None:
+            problem = _PROBLEMS.get(type(failure), Problem.INCOMPLETE)
+            found = replace(found, problem=problem, detail=printable_line(str(failure), 500))
+        yield found, connection
+
+
+async def _probe(identities: Sequence[Identity], urls: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    async with asyncio.TaskGroup() as group:
+        tasks = {
+            identity.key: {url: group.create_task(reading.is_answering(url, identity)) for url in urls}
+            for identity in identities
+        }
+    return {key: tuple(url for url, task in by_url.items() if task.result()) for key, by_url in tasks.items()}

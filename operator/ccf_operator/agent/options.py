@@ -1,0 +1,103 @@
+"""Defines the command line of `ccf-member-agent`. It imports only the standard library, so `--help` is fast."""
+
+from __future__ import annotations
+
+import argparse
+import re
+from pathlib import Path
+
+from ccf_operator import __version__
+
+
+def parser() -> argparse.ArgumentParser:
+    """Return the parser for all commands."""
+    program = argparse.ArgumentParser(
+        prog="ccf-member-agent",
+        description="Witnesses a CCF service for one member, and helps to open it after a recovery that passes checks.",
+        allow_abbrev=False,
+    )
+    program.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
+    commands = program.add_subparsers(dest="command", required=True, metavar="COMMAND")
+
+    def command(name: str, summary: str) -> argparse.ArgumentParser:
+        one = commands.add_parser(name, help=summary, description=summary, allow_abbrev=False)
+        one.add_argument(
+            "--state-dir",
+            required=True,
+            type=_path,
+            metavar="DIR",
+            help="The directory for the agent's state and audit log.",
+        )
+        return one
+
+    run = command("run", "Run the agent until it receives SIGTERM or SIGINT.")
+    run.add_argument("--url", required=True, help="The service's governance address: https://HOST:PORT")
+    run.add_argument("--policy", required=True, type=_path, metavar="FILE", help="The policy file.")
+    run.add_argument(
+        "--service-cert",
+        type=_path,
+        metavar="FILE",
+        help="The certificate of the service that you trust. Only the first start reads it.",
+    )
+    run.add_argument("--cert", type=_path, metavar="FILE", help="The member's certificate. Optional in Observe mode.")
+    signer = run.add_mutually_exclusive_group()
+    signer.add_argument("--key", type=_path, metavar="FILE", help="The member's signing key.")
+    signer.add_argument(
+        "--sign-command",
+        metavar="CMD",
+        help="A command that hashes and signs its standard input, and prints the signature. It runs without a shell.",
+    )
+    decrypter = run.add_mutually_exclusive_group()
+    decrypter.add_argument("--enc-key", type=_path, metavar="FILE", help="The member's private encryption key.")
+    decrypter.add_argument(
+        "--decrypt-command",
+        metavar="CMD",
+        help="A command that decrypts its standard input with RSA-OAEP and SHA-256, and prints the result.",
+    )
+    decrypter.add_argument("--no-share", action="store_true", help="The member has no recovery share, and only votes.")
+    run.add_argument(
+        "--command-timeout",
+        type=_seconds,
+        default=30,
+        metavar="SECONDS",
+        help="The time limit for each run of these commands. Default: %(default)s",
+    )
+    run.add_argument(
+        "--listen",
+        type=_address,
+        default="127.0.0.1:8081",
+        metavar="HOST:PORT",
+        help="The address for health, status and metrics. Port 0 selects a free port. Default: %(default)s",
+    )
+
+    command("status", "Print the stored state and the last decision as JSON.")
+    for one in (
+        command("trust", "Follow another service, after you have verified it. The agent can be running."),
+        command("reserve-share", "Sign for no other recovered service, before you submit your share by hand."),
+    ):
+        one.add_argument(
+            "certificate", type=_path, metavar="CERT", help="The service's certificate, or - for the standard input."
+        )
+        one.add_argument(
+            "--force", action="store_true", help="Accept CERT even if the agent's last decision suggests a mistake."
+        )
+    return program
+
+
+def _path(text: str) -> Path:
+    if not text:
+        raise argparse.ArgumentTypeError("the path is empty")
+    return Path(text)
+
+
+def _seconds(text: str) -> int:
+    if not re.fullmatch("[0-9]{1,3}", text) or not 1 <= int(text) <= 600:
+        raise argparse.ArgumentTypeError("specify a whole number from 1 to 600")
+    return int(text)
+
+
+def _address(text: str) -> tuple[str, int]:
+    found = re.fullmatch(r"(?:\[([0-9a-fA-F:.]+)\]|([A-Za-z0-9.-]{1,253})):([0-9]{1,5})", text)
+    if found is None or int(found[3]) > 65535:
+        raise argparse.ArgumentTypeError("specify HOST:PORT, such as 127.0.0.1:8081, 0.0.0.0:8081 or [::]:8081")
+    return found[1] or found[2], int(found[3])

@@ -1,0 +1,82 @@
+"""Parses a member agent's policy file."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import yaml
+
+from ccf_operator.agent.settings import Mode
+from ccf_operator.attestation.policy import AGENT_KEYS, Policy, read_policy
+from ccf_operator.member.connection import parse_url
+from ccf_operator.model import limits, strict_yaml
+from ccf_operator.model.durations import Duration
+from ccf_operator.model.strict_yaml import Invalid, boolean, mapping, require, text
+from ccf_operator.model.user_text import BadInput
+
+_MOST_URLS = 16
+
+
+@dataclass(frozen=True)
+class AgentPolicy:
+    """The content of a policy file. Durations are in seconds."""
+
+    mode: Mode
+    attestation: Policy
+    old_service_down_for: float
+    other_urls: tuple[str, ...]
+    poll_interval: float
+    accept_minority_threshold: bool
+
+
+def parse_agent_policy(content: bytes, name: str) -> AgentPolicy:
+    """Parse a policy file in YAML or JSON. Raises BadInput. `name` is what the error message calls the file."""
+    return strict_yaml.parse(content, name, limits.AGENT_POLICY, _policy, "Add the keys mode and attestation")
+
+
+def _policy(root: yaml.Node) -> AgentPolicy:
+    fields = mapping(root, "the policy", AGENT_KEYS)
+    require(root, "the policy", fields, ("mode", "attestation"))
+    accept = "acceptMinorityThreshold"
+    return AgentPolicy(
+        mode=_mode(fields["mode"]),
+        attestation=read_policy(fields["attestation"], "attestation"),
+        old_service_down_for=_seconds(fields, "oldServiceDownFor", default="2m", least="0s", most="720h"),
+        other_urls=_urls(fields["otherUrls"]) if "otherUrls" in fields else (),
+        poll_interval=_seconds(fields, "pollInterval", default="5s", least="100ms", most="1h"),
+        accept_minority_threshold=accept in fields and boolean(fields[accept], accept),
+    )
+
+
+def _mode(node: yaml.Node) -> Mode:
+    try:
+        return Mode(text(node))
+    except ValueError:
+        raise Invalid(node.start_mark, "mode must be Act or Observe", "Write one of these two words") from None
+
+
+def _seconds(fields: dict[str, yaml.Node], key: str, *, default: str, least: str, most: str) -> float:
+    if key not in fields:
+        return Duration(default).total_seconds()
+    try:
+        duration = Duration(text(fields[key]))
+    except (ValueError, OverflowError):
+        duration = None
+    if duration is None or not Duration(least) <= duration <= Duration(most):
+        fix = f"Write whole numbers with the units h, m, s or ms, such as {default}"
+        raise Invalid(fields[key].start_mark, f"{key} must be a duration from {least} to {most}", fix)
+    return duration.total_seconds()
+
+
+def _urls(node: yaml.Node) -> tuple[str, ...]:
+    if not isinstance(node, yaml.SequenceNode) or len(node.value) > _MOST_URLS:
+        problem = f"otherUrls must be a list of at most {_MOST_URLS} URLs"
+        raise Invalid(node.start_mark, problem, "List the other addresses of the service, or remove the key")
+    return tuple(dict.fromkeys(_url(item) for item in node.value))
+
+
+def _url(node: yaml.Node) -> str:
+    try:
+        return parse_url(text(node))
+    except BadInput as error:
+        raise Invalid(node.start_mark, f"an item of otherUrls is invalid: {error.problem}", error.fix) from None

@@ -1,0 +1,81 @@
+"""What the agent shows about itself at `/status` and `/metrics`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from enum import StrEnum
+from typing import Any
+
+from ccf_operator.agent.audit_entries import describe_witnessed
+from ccf_operator.agent.decide import Decision
+from ccf_operator.agent.settings import Mode
+from ccf_operator.ccf.governance.messages import MessageType
+from ccf_operator.member.findings import CheckName
+from ccf_operator.member.records import Witnessed
+
+
+class Problem(StrEnum):
+    """Lists the faults, other than failed checks, that would keep the agent from helping in a recovery."""
+
+    MEMBERSHIP = "Membership"
+    KEYS = "Keys"
+    ATTESTATION = "Attestation"
+    THRESHOLD = "Threshold"
+    STORAGE = "Storage"
+    READING = "Reading"
+    SENDING = "Sending"
+    INTERNAL = "Internal"
+
+
+@dataclass(frozen=True)
+class Report:
+    """A snapshot of the agent. Times are Unix times, and 0 means never. `decision` is None before the first poll."""
+
+    mode: Mode
+    member: str | None
+    witnessed: Witnessed
+    """The record that is on the disk."""
+    witnessed_at: float = 0.0
+    self_tested_at: float = 0.0
+    decision: Decision | None = None
+    error: str = ""
+    """Why the last poll could not read the service."""
+    problems: Mapping[Problem, str] = field(default_factory=dict)
+    signed: Mapping[MessageType, int] = field(default_factory=dict)
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether a poll has finished. The result does not matter, so that metrics stay reachable in an outage."""
+        return self.decision is not None or bool(self.problems)
+
+    @property
+    def failed_checks(self) -> tuple[CheckName, ...]:
+        return self.decision.failed_checks if self.decision else ()
+
+    @property
+    def needs_member(self) -> bool:
+        return bool(self.problems) or (self.decision is not None and self.decision.needs_member)
+
+    def document(self) -> dict[str, Any]:
+        """Return the body of `/status`."""
+        findings = self.decision.findings if self.decision else ()
+        return {
+            "mode": self.mode,
+            "member": self.member,
+            "ready": self.is_ready,
+            "verdict": self.decision and self.decision.verdict,
+            "needsMember": self.needs_member,
+            "failedChecks": list(self.failed_checks),
+            "findings": [{"check": one.check, "result": one.result, "message": one.message} for one in findings],
+            "error": self.error or None,
+            "problems": dict(self.problems),
+            "witnessed": describe_witnessed(self.witnessed),
+            "witnessedAt": _time(self.witnessed_at),
+            "selfTestedAt": _time(self.self_tested_at),
+        }
+
+
+def _time(seconds: float) -> str | None:
+    return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds") if seconds else None

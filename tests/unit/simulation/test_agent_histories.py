@@ -1,0 +1,151 @@
+"""Random histories of member agents: a hostile cluster never opens two services, and an honest one recovers.
+
+CCF_HISTORIES sets the number of histories. `agent_model` has the invariants. To repeat a failure, run the seed that
+Hypothesis prints, and add it as an example.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+from hypothesis import Phase, given, settings
+from hypothesis import strategies as st
+
+from ccf_operator.agent import decide, opening_steps
+from ccf_operator.agent.settings import Mode
+from ccf_operator.member import agent_state as state
+from ccf_operator.member import checks, successor_rule
+from ccf_operator.member.findings import Finding, Result
+from unit.simulation.agent_histories import History, recover_honestly
+from unit.simulation.agent_model import Agent, Violation, World
+from unit.simulation.search import SEARCH
+
+# A smaller seed is not a simpler history, so there is nothing to shrink.
+SEEDED = settings(SEARCH, phases=[Phase.explicit, Phase.reuse, Phase.generate])
+SEEDS = st.integers(0, 2**32)
+
+
+@SEEDED
+@given(seed=SEEDS)
+def test_a_hostile_cluster_breaks_no_invariant(seed):
+    History(seed).attack()
+
+
+@SEEDED
+@given(seed=SEEDS)
+def test_an_honest_cluster_with_enough_agents_recovers(seed):
+    recover_honestly(seed)
+
+
+DANGEROUS = {
+    *(
+        f"crash after {step} {kind}"
+        for step in ("storing for", "signing")
+        for kind in ("Propose", "Vote", "SubmitShare")
+    ),
+    *(
+        f"refusal by {check}"
+        for check in (
+            "TrustedNodes",
+            "Proposals",
+            "Lineage",
+            "NoRollback",
+            "Governance",
+            "Threshold",
+            "OldServiceDown",
+            "OneSuccessor",
+        )
+    ),
+    "crash after reading",
+    "signature after an abandoned vote",
+    "share for a second generation",
+    "share for the successor of an unopened service",
+    "WaitingForOldService",
+    "WouldAct",
+}
+
+
+def test_the_histories_reach_the_dangerous_states():
+    reached = Counter()
+    for seed in range(200):
+        reached += History(seed).attack().reached
+        if reached.keys() >= DANGEROUS:
+            break
+    assert DANGEROUS - reached.keys() == set()
+
+
+def passing(check):
+    return lambda *args, **kwargs: Finding(check, Result.PASSED, "")
+
+
+def store_after_signing(self, decision, sign):
+    if decision.action != "Nothing":
+        sign()
+        yield "signing"
+    self.store(decision.state)
+
+
+def trust_that_forgets(old, identity):
+    return state.initial_state(identity)
+
+
+def act_in_every_mode(passed, view, settings, at, act=decide._act):
+    return act(passed, view, replace(settings, mode=Mode.ACT), at)
+
+
+def document_without_successors(stored, to_document=state.to_document):
+    return to_document(replace(stored, successors=()))
+
+
+def keep_successors_current(old, witnessed):
+    return replace(old, witnessed=witnessed)
+
+
+ONE_SHARE, COMMITS = "one share for each identity", "the successor has every witnessed commit"
+# Each row has what to replace, the invariant that must then fail, and a seed that is known to show it.
+MUTATIONS = {
+    "storing after signing": (Agent, "carry_out", store_after_signing, ONE_SHARE, 8),
+    "no successor rule": (successor_rule, "check_may_sign", passing("OneSuccessor"), ONE_SHARE, 1),
+    "successors are not stored": (state, "to_document", document_without_successors, ONE_SHARE, 1),
+    "trust forgets the share": (state, "trust", trust_that_forgets, ONE_SHARE, 2),
+    "no threshold check": (checks, "check_threshold", passing("Threshold"), "two services never both open", 18),
+    "no rollback check": (checks, "check_no_rollback", passing("NoRollback"), COMMITS, 5),
+    "a stale verification counts": (decide, "advance_witness", keep_successors_current, COMMITS, 7),
+    "no lineage check": (checks, "check_lineage", passing("Lineage"), "only a successor gets a signature", 2),
+    "no governance check": (checks, "check_governance", passing("Governance"), "a flawed service gets no signature", 7),
+    "no waiting": (checks, "check_old_service_down", passing("OldServiceDown"), "the old service is down", 4),
+    "Observe acts": (decide, "_act", act_in_every_mode, "Observe signs nothing", 8),
+    "any proposal gets a vote": (
+        opening_steps,
+        "opening_proposals",
+        lambda view: view.proposals,
+        "only the opening is signed",
+        24,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MUTATIONS)
+def test_the_histories_catch_a_mutation(name, monkeypatch):
+    target, attribute, replacement, invariant, first_seed = MUTATIONS[name]
+    monkeypatch.setattr(target, attribute, replacement)
+    for seed in range(first_seed, first_seed + 200):
+        try:
+            History(seed).attack()
+        except Violation as violation:
+            if violation.invariant == invariant:
+                return
+    pytest.fail(f"No history broke the invariant: {invariant}")
+
+
+@pytest.mark.parametrize("down", [None, 0, 1, 2])
+def test_agents_that_start_together_open_the_service_with_one_proposal(down):
+    world = World()
+    agents = [agent for index, agent in enumerate(world.agents) if index != down]
+    world.run(agents, seconds=1)
+    successor = world.recover(world.first)
+    world.run(agents, seconds=3)
+    assert (successor.status, successor.proposed, successor.proposals) == ("Open", 1, {})
+    assert [agent.follows for agent in agents] == [successor] * len(agents)

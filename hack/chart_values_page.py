@@ -1,4 +1,4 @@
-"""This script generates the reference page of the chart's values from values.yaml and its schema.
+"""This script generates the reference page of the charts' values from each values.yaml and its schema.
 
 Run: python -m hack.chart_values_page docs/reference/chart-values.md
 """
@@ -13,13 +13,18 @@ from typing import Any
 
 import yaml
 
-CHART = Path(__file__).parents[1] / "charts/ccf-operator"
+from hack.release import CHARTS
 
 _INTRODUCTION = """\
 # Helm chart values
 
-This page is generated from the chart by `make docs`. To get the same values as a file that you can edit, run
-`helm show values charts/ccf-operator`. The chart's schema rejects any value that is not listed here.
+This page is generated from the charts by `make docs`. To get the same values as a file that you can edit, run
+`helm show values charts/NAME`. Each chart's schema rejects any value that is not listed here.
+"""
+_SECTION = """
+## {name}
+
+{description}
 
 | Value | Type | Default | Description |
 |---|---|---|---|
@@ -28,11 +33,17 @@ This page is generated from the chart by `make docs`. To get the same values as 
 
 def page() -> str:
     """Return the page as Markdown."""
-    source = (CHART / "values.yaml").read_text()
-    schema = json.loads((CHART / "values.schema.json").read_text())
+    return _INTRODUCTION + "".join(section(chart) for chart in CHARTS)
+
+
+def section(chart: Path) -> str:
+    """Return the heading and the table of one chart."""
+    heading = _SECTION.format_map(yaml.safe_load((chart / "Chart.yaml").read_text()))
+    source = (chart / "values.yaml").read_text()
+    schema = json.loads((chart / "values.schema.json").read_text())
     values = yaml.compose(source)
     assert isinstance(values, yaml.MappingNode)
-    return _INTRODUCTION + "".join(_rows(values, schema, source.splitlines(), "", ""))
+    return heading + "".join(_rows(values, schema, source.splitlines(), "", ""))
 
 
 def _rows(
@@ -64,6 +75,8 @@ def _type(known: dict[str, Any]) -> str:
         return " \\| ".join(f"`{value}`" for value in known["enum"])
     if known["type"] == "array":
         return f"list of {_type(known['items'])}"
+    if isinstance(known["type"], list):  # `helm --set` passes fractions as strings, so a number may allow both.
+        return str(known["type"][0])
     return str(known["type"])
 
 

@@ -27,6 +27,8 @@ file that needs only Python, and writes a manifest for `kubectl krew install`.
 
 - **Cluster access.** The plugin runs kubectl with your kubeconfig. Every command accepts `--kubeconfig`, `--context`
   and `--namespace` (`-n`). Put these flags after `ccf`, because kubectl does not pass earlier flags to a plugin.
+- **Without cluster access.** The member commands accept `--url` instead of the network's name, and then never run
+  kubectl. See [Member tasks](../operate/member-tasks.md#work-without-cluster-access).
 - **Node access.** The plugin connects to the pod IP if it is reachable. Otherwise, it uses `kubectl port-forward`.
 - **Shell completion.** If you have set up `kubectl completion` for bash, zsh or fish, it also completes `kubectl ccf`.
   To complete the `kubectl-ccf` program itself, run `kubectl-ccf --install-completion`.
@@ -36,6 +38,8 @@ file that needs only Python, and writes a manifest for `kubectl krew install`.
 - **Safety checks.** Before you sign, the node must prove its identity and run the service that the operator selected.
   A recovered service must name the expected previous service. With `--known-service FILE`, the plugin also checks the
   service against your own copy of its certificate, so you do not have to trust the cluster or the operator.
+- **Attestation.** With `--policy FILE` or `CCF_ATTESTATION_POLICY`, the plugin also
+  [verifies the attestation of the nodes](../operate/verify-attestation.md).
 """
 
 

@@ -72,7 +72,8 @@ def page() -> str:
         .with_variable(_choice("namespace", "label_values(ccf_network_phase, namespace)"))
         .with_variable(_choice("network", 'label_values(ccf_network_phase{namespace=~"$namespace"}, network)'))
     )
-    for title, panels in (("Networks", _networks()), ("Recoveries", _recoveries()), ("Operator", _operator())):
+    rows = {"Networks": _networks(), "Recoveries": _recoveries(), "Backups": _backups(), "Operator": _operator()}
+    for title, panels in rows.items():
         board.with_row(dashboard.Row(title))
         for panel in panels:
             board.with_panel(panel)
@@ -90,6 +91,12 @@ def _networks() -> Iterable[stat.Panel | timeseries.Panel | statetimeline.Panel]
     losses.no_value("–")
     query = f"ccf_network_tolerated_volume_losses{{{SELECTOR}}}"
     yield _panel(losses, "Tolerated volume losses", {query: NETWORK})
+    survives = stat.Panel().description("Whether a quorum remains if any one Kubernetes node (host) or zone is lost.")
+    survives.text_mode(BigValueTextMode.VALUE_AND_NAME).graph_mode(BigValueGraphMode.NONE).no_value("–")
+    answers = {"0": ValueMappingResult(text="No", color=ORANGE), "1": ValueMappingResult(text="Yes", color=GREEN)}
+    survives.mappings([ValueMap(options=answers)])
+    query = f"ccf_network_survives_loss{{{SELECTOR}}}"
+    yield _panel(survives, "Survives the loss of a host or zone", {query: f"{NETWORK} {{{{domain}}}}"})
     yield _panel(
         timeseries.Panel().min(0).decimals(0),
         "Nodes",
@@ -122,6 +129,19 @@ def _recoveries() -> Iterable[timeseries.Panel | statetimeline.Panel]:
     yield _panel(timeseries.Panel().unit("s").min(0), "Mean duration of steps", {took: "{{step}}"})
     found = f"sum by (namespace, network, result) (ccf_recovery_candidates{{{SELECTOR}}}) > 0"
     yield _panel(timeseries.Panel().min(0).decimals(0), "Candidates", {found: f"{NETWORK} {{{{result}}}}"})
+
+
+def _backups() -> Iterable[timeseries.Panel]:
+    schedule = "{{namespace}}/{{schedule}}"
+    states = {
+        f"ccf_backup_schedule_failing{{{SELECTOR}}}": f"{schedule} failing",
+        f"ccf_backup_schedule_deadline_timestamp_seconds{{{SELECTOR}}} < bool time()": f"{schedule} overdue",
+    }
+    yield _panel(timeseries.Panel().min(0).max(1).decimals(0), "Failing and overdue schedules", states)
+    age = f"time() - (ccf_backup_schedule_last_success_timestamp_seconds{{{SELECTOR}}} > 0)"
+    yield _panel(timeseries.Panel().unit("s").min(0), "Time since the last successful backup", {age: schedule})
+    lag = f"ccf_backup_lag_transactions{{{SELECTOR}}}"
+    yield _panel(timeseries.Panel().min(0), "Transactions not in a verified backup", {lag: NETWORK})
 
 
 def _operator() -> Iterable[timeseries.Panel]:

@@ -37,6 +37,16 @@ groups:
         annotations:
           summary: If network {{ $labels.namespace }}/{{ $labels.network }} loses one more Kubernetes node together with its volume, a recovery may lose data.
           runbook_url: docs/runbooks/volumes-at-risk.md
+      - alert: CCFPlacementAtRisk
+        # The second metric is 0 if the cluster allows nothing better and the spec does not require it.
+        expr: >-
+          count by (namespace, network) (ccf_network_survives_loss == 0
+          and on (namespace, network, domain) ccf_network_survival_expected == 1)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} loses its quorum if one Kubernetes node or one zone fails. See its FailureTolerant condition.
+          runbook_url: docs/runbooks/placement-at-risk.md
       - alert: CCFCertificatesExpiring
         expr: ccf_network_condition{condition="CertificatesExpiring", status="true"} == 1
         for: 1h
@@ -75,3 +85,20 @@ groups:
         annotations:
           summary: The CCF operator has been reporting reconcile errors for ten minutes.
           runbook_url: docs/runbooks/operator-not-working.md
+  - name: ccf-backups
+    rules:
+      - alert: CCFBackupFailing
+        expr: ccf_backup_schedule_failing == 1 and on (namespace, schedule) ccf_backup_schedule_suspended == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Backup schedule {{ $labels.namespace }}/{{ $labels.schedule }} of network {{ $labels.network }} is failing. See its status.lastFailure.
+          runbook_url: docs/runbooks/backup-failing.md
+      - alert: CCFBackupOverdue
+        # The operator computes the deadline from the schedule's own times. A suspended schedule has no deadline.
+        expr: ccf_backup_schedule_deadline_timestamp_seconds < time()
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A backup of network {{ $labels.network }} is overdue. Schedule {{ $labels.namespace }}/{{ $labels.schedule }} has had no successful backup since one was due.
+          runbook_url: docs/runbooks/backup-overdue.md

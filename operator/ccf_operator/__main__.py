@@ -39,10 +39,15 @@ def main() -> int:
         tracing.configure(settings.traces_endpoint)
     _prepare_for_many_connections()
     from ccf_operator.controller.application import serve
+    from ccf_operator.kube.connection import BadProxy
 
     gc.freeze()  # Imported objects live until exit, so the garbage collector does not need to scan them.
     gc.set_threshold(GC_THRESHOLD)
-    asyncio.run(serve(settings))
+    try:
+        asyncio.run(serve(settings))
+    except BadProxy as error:
+        print(f"ccf-operator: {error}", file=sys.stderr)
+        return 2
     return 0
 
 

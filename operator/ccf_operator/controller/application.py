@@ -33,7 +33,7 @@ from ccf_operator.controller.replicas.leadership import Leadership
 from ccf_operator.controller.replicas.standby import Standby
 from ccf_operator.controller.settings import Settings
 from ccf_operator.controller.watches.kopf_handlers import CLUSTER_KINDS, registry
-from ccf_operator.controller.watches.kopf_runner import KopfRunner
+from ccf_operator.controller.watches.kopf_runner import KopfRunner, run_operator
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import OperatorView
@@ -79,6 +79,7 @@ class Operator:
             OperatorView(pod=settings.pod_name, namespace=settings.pod_namespace, machine=settings.machine), self.clock
         )
         self._loops = NetworkLoops(self._build)
+        self.cache.hosts.on_change = self._loops.hosts_changed
 
     async def start(self) -> None:
         """Connect to the API server."""
@@ -93,7 +94,7 @@ class Operator:
             withheld=lambda: self.definitions.problem_of(labels.BACKUP_KIND),
         )
         self._schedules = BackupSchedules(
-            self._gateway, self.clock, withheld=lambda: self.definitions.problem_of(labels.SCHEDULE_KIND)
+            self._gateway, self.clock, self.metrics, withheld=lambda: self.definitions.problem_of(labels.SCHEDULE_KIND)
         )
         self._awaited = AwaitedConfigMaps(self._gateway)
         self._config_map_polling = asyncio.create_task(self._awaited.run(), name="awaited ConfigMaps")
@@ -103,7 +104,7 @@ class Operator:
     async def lead(self, ended: asyncio.Event) -> None:
         """Wait for startup and for the Lease, if one is configured. Then manage the networks until cancelled.
 
-        `ended` is set when the Lease is lost.
+        `ended` is set when another replica has the Lease.
         """
         await self._started.wait()
         await (self.leadership.lead(self._work, ended) if self.leadership is not None else self._work(ended))
@@ -175,6 +176,11 @@ class Operator:
         if self._schedules is not None:
             self._schedules.on_schedule(raw)
 
+    def schedule_gone(self, raw: Raw) -> None:
+        """Handle the deletion of a CCFBackupSchedule."""
+        if self._schedules is not None:
+            self._schedules.schedule_gone(raw)
+
     def listed(self) -> None:
         """Record that a watch has listed its objects.
 
@@ -202,7 +208,7 @@ class Operator:
         assert self._gateway is not None, "a network event arrived before the operator started"
         settings, wake = self.settings, WakeEvent()
         operator_pods = OperatorPods(settings.pod_namespace, settings.pod_labels) if settings.pod_labels else None
-        platform = Platform(settings.image, settings.cluster_domain, operator_pods)
+        platform = Platform(settings.image, settings.cluster_domain, operator_pods, ipv6_first=":" in settings.pod_ip)
         member = OperatorMember(self._gateway.get_secret)
         reconciler = Reconciler(
             gateway=self._gateway,
@@ -216,6 +222,7 @@ class Operator:
                 clock=self.clock,
                 notify=wake.set,
                 reachability=self._reachability,
+                inventory=self.cache.hosts,
             ),
             executor=Executor(self._gateway, platform, member, namespaces=settings.namespaces, gaps=self.gaps),
             decide=self.decide,
@@ -252,9 +259,12 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
         definitions = Definitions(gateway)
         runner = KopfRunner(definitions, stop if stop is not None else asyncio.Event())
         operator = Operator(settings, definitions, clock=clock, metrics=metrics)
-        leadership = (
-            Leadership(gateway, settings.pod_namespace, settings.lease, settings.pod_name) if settings.lease else None
-        )
+        leadership = None
+        if settings.lease:
+            # The operator's reconciles use another gateway, so Lease requests never wait in their queue.
+            leadership = Leadership(
+                gateway, settings.pod_namespace, settings.lease, settings.pod_name, times=settings.lease_times
+            )
 
         async def run_kopf(ended: asyncio.Event) -> None:
             nonlocal operator
@@ -272,7 +282,7 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
             leading = asyncio.create_task(operator.lead(ended), name="leading")
             leading.add_done_callback(lambda done: None if done.cancelled() else ended.set())
             try:
-                await kopf.operator(
+                await run_operator(
                     registry=handlers,
                     standalone=True,
                     # Without an identity, kopf would look up the user name, and the image's user has none.

@@ -5,7 +5,7 @@ A scrape includes only the networks that are known at that time, so a deleted ne
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
@@ -16,10 +16,11 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from ccf_operator.api.attempt_status import AttemptStep, AttemptSummary, Timeline
-from ccf_operator.api.backup_schedule import VerifiedBackup
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.controller.observe.node_poller import Ask
 from ccf_operator.controller.replicas.sharding import ALL, Shard
+from ccf_operator.domain.backups.records import BackupRecord, newest
+from ccf_operator.domain.backups.schedule_metrics import SCHEDULE_METRICS
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 from ccf_operator.domain.presentation.measurements import METRICS, Sample
 
@@ -32,6 +33,7 @@ class _NetworkSamples:
     network: tuple[str, str]
     samples: list[Sample]
     first_key: str | None
+    service_key: str | None
 
     @cached_property
     def lines(self) -> dict[str, bytes]:
@@ -83,7 +85,7 @@ class _Backups(Collector):
 
     def __init__(self, networks: _Networks) -> None:
         self._networks = networks
-        self.verified: dict[str, tuple[tuple[str, str], VerifiedBackup]] = {}
+        self.verified: dict[str, tuple[tuple[str, str], BackupRecord]] = {}
 
     def collect(self) -> Iterator[Metric]:
         """Yield the samples grouped by metric."""
@@ -106,22 +108,46 @@ class _Backups(Collector):
             for one in of.samples
             if one.metric == "ccf_network_committed_seqno"
         }
-        newest: dict[tuple[str, str], VerifiedBackup] = {}
-        first_keys = {one.network: one.first_key for one in measured}
+        by_network: dict[tuple[str, str], list[BackupRecord]] = {}
         for network, backup in list(self.verified.values()):
-            if network not in first_keys:
-                continue  # backups outlive their network
-            if backup.first_service_key and first_keys[network] not in (None, backup.first_service_key):
-                continue  # The backup belongs to an earlier network with the same name.
-            if network not in newest or newest[network].completed_at < backup.completed_at:
-                newest[network] = backup
-        for network, backup in newest.items():
-            completed.add_metric(network, backup.completed_at.timestamp())
-            view.add_metric(network, backup.tx_id.view)
-            seqno.add_metric(network, backup.tx_id.seqno)
+            by_network.setdefault(network, []).append(backup)
+        # Backups outlive their network, and some may belong to an earlier network with the same name.
+        for network, of in {one.network: one for one in measured}.items():
+            backups = by_network.get(network, [])
+            own = (it for it in backups if not of.first_key or it.status.first_service_key in (None, of.first_key))
+            status = found.status if (found := newest(own, of.service_key)) is not None else None
+            if status is None or status.tx_id is None or status.completed_at is None:
+                continue
+            completed.add_metric(network, status.completed_at.timestamp())
+            view.add_metric(network, status.tx_id.view)
+            seqno.add_metric(network, status.tx_id.seqno)
             if network in committed:
-                lag.add_metric(network, max(0, committed[network] - backup.tx_id.seqno))
+                lag.add_metric(network, max(0, committed[network] - status.tx_id.seqno))
         yield from (completed, view, seqno, lag)
+
+
+@dataclass(frozen=True)
+class _ScheduleSamples:
+    uid: str
+    network: str
+    values: Mapping[str, float]
+
+
+class _Schedules(Collector):
+    """Collects the samples of all managed backup schedules, which are stored by namespace and name."""
+
+    def __init__(self) -> None:
+        self.samples: dict[tuple[str, str], _ScheduleSamples] = {}
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield the samples grouped by metric."""
+        measured = self.samples.copy()
+        for metric, text in SCHEDULE_METRICS.items():
+            family = GaugeMetricFamily(metric, text, labels=["namespace", "network", "schedule"])
+            for (namespace, name), one in measured.items():
+                if metric in one.values:
+                    family.add_metric([namespace, one.network, name], one.values[metric])
+            yield family
 
 
 class Metrics:
@@ -134,6 +160,8 @@ class Metrics:
         self.registry.register(self._networks)
         self.registry.register(self._own)
         self._own.register(self._backups)
+        self._schedules = _Schedules()
+        self._own.register(self._schedules)
         self._reconciles = Counter(
             "ccf_operator_reconcile",
             "Number of reconciles, by result (success or error)",
@@ -192,7 +220,7 @@ class Metrics:
     def leading(self) -> Iterator[None]:
         """Report this replica as the leader within this context.
 
-        On exit, the metrics of all networks and backups are dropped, because the next leader reports them.
+        On exit, the metrics of all networks, backups and schedules are dropped, because the next leader reports them.
         """
         self._leader.set(1)
         try:
@@ -201,6 +229,7 @@ class Metrics:
             self._leader.set(0)
             self._networks.samples.clear()
             self._backups.verified.clear()
+            self._schedules.samples.clear()
 
     @contextmanager
     def measure_reconcile(self) -> Iterator[None]:
@@ -237,10 +266,16 @@ class Metrics:
         self._requests.labels(method, str(code)).inc()
 
     def network_measured(
-        self, uid: str, namespace: str, name: str, samples: Iterable[Sample], first_key: str | None = None
+        self,
+        uid: str,
+        namespace: str,
+        name: str,
+        samples: Iterable[Sample],
+        first_key: str | None = None,
+        service_key: str | None = None,
     ) -> None:
-        """Store a network's samples after a reconcile. `first_key` is the key of the ledger's first service."""
-        self._networks.samples[uid] = _NetworkSamples((namespace, name), list(samples), first_key)
+        """Store a network's samples after a reconcile, with the keys of its first and its current service."""
+        self._networks.samples[uid] = _NetworkSamples((namespace, name), list(samples), first_key, service_key)
 
     def networks_measured(self) -> int:
         """Return how many networks have samples from a reconcile."""
@@ -250,13 +285,22 @@ class Metrics:
         """Drop the samples of a network that the operator no longer manages."""
         self._networks.samples.pop(uid, None)
 
-    def backup_verified(self, uid: str, namespace: str, network: str, backup: VerifiedBackup) -> None:
-        """Record that the CCFBackup with this UID is verified and intact."""
-        self._backups.verified[uid] = (namespace, network), backup
+    def backup_verified(self, namespace: str, backup: BackupRecord) -> None:
+        """Record that a CCFBackup is verified and intact."""
+        self._backups.verified[backup.uid] = (namespace, backup.spec.network), backup
 
     def backup_gone(self, uid: str) -> None:
         """Forget the CCFBackup with this UID, because it was deleted or is not verified as intact."""
         self._backups.verified.pop(uid, None)
+
+    def schedule_measured(self, namespace: str, name: str, uid: str, network: str, values: Mapping[str, float]) -> None:
+        """Store the samples of a CCFBackupSchedule. They replace those of an earlier schedule with the same name."""
+        self._schedules.samples[namespace, name] = _ScheduleSamples(uid, network, values)
+
+    def schedule_gone(self, namespace: str, name: str, uid: str) -> None:
+        """Drop the samples of a deleted CCFBackupSchedule, unless another schedule has taken its name."""
+        if (known := self._schedules.samples.get((namespace, name))) is not None and known.uid == uid:
+            del self._schedules.samples[namespace, name]
 
     def recovery_ended(self, past: AttemptSummary) -> None:
         """Record the step durations of a finished recovery attempt."""

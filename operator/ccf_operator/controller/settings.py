@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
-from typing import Any, Literal
+from typing import Any, Literal, Self
 
 from pydantic import Field, ValidationError, ValidationInfo, field_validator, model_validator
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from ccf_operator import __version__
+from ccf_operator.controller.replicas.election import MAX_DURATION, LeaseTimes
 from ccf_operator.controller.replicas.sharding import ALL, Shard
 
 
@@ -48,6 +49,27 @@ class Settings(BaseSettings):
         default="",
         validation_alias="CCF_OPERATOR_LEASE",
         description="the Lease for leader election in the operator's namespace, or empty for a single replica",
+    )
+    lease_duration: int = Field(
+        default=LeaseTimes.duration,
+        ge=1,
+        le=MAX_DURATION,
+        validation_alias="CCF_OPERATOR_LEASE_DURATION_SECONDS",
+        description="the whole seconds without a renewal after which a standby replica takes the Lease",
+    )
+    lease_renew_interval: float = Field(
+        default=LeaseTimes.renew_interval,
+        ge=0.1,
+        allow_inf_nan=False,
+        validation_alias="CCF_OPERATOR_LEASE_RENEW_INTERVAL_SECONDS",
+        description="the seconds between two renewals of the Lease",
+    )
+    lease_poll_interval: float = Field(
+        default=LeaseTimes.poll_interval,
+        ge=0.1,
+        allow_inf_nan=False,
+        validation_alias="CCF_OPERATOR_LEASE_POLL_INTERVAL_SECONDS",
+        description="the seconds between two reads of the Lease by a standby replica",
     )
     shard: Shard = Field(
         default=ALL,
@@ -89,11 +111,31 @@ class Settings(BaseSettings):
         description="comma-separated KEY=VALUE labels that only the operator's pods have, which a NetworkPolicy uses "
         "to restrict access to the nodes' operator interface, or empty for no NetworkPolicy",
     )
+    pod_ip: str = Field(
+        default="",
+        validation_alias="POD_IP",
+        description="the primary address of the operator's pod, which shows whether the cluster prefers IPv6",
+    )
     machine: str = Field(
         default="",
         validation_alias="NODE_NAME",
         description="the Kubernetes node that runs the operator, which is reported if no CCF node is reachable",
     )
+
+    @property
+    def lease_times(self) -> LeaseTimes:
+        """The times of the leader election."""
+        return LeaseTimes(self.lease_duration, self.lease_renew_interval, self.lease_poll_interval)
+
+    @model_validator(mode="after")
+    def _check_lease_times(self) -> Self:
+        for name, interval in (("RENEW", self.lease_renew_interval), ("POLL", self.lease_poll_interval)):
+            if self.lease_duration < 3 * interval:
+                raise ValueError(
+                    f"CCF_OPERATOR_LEASE_DURATION_SECONDS ({self.lease_duration}) must be at least three times "
+                    f"CCF_OPERATOR_LEASE_{name}_INTERVAL_SECONDS ({interval:g})"
+                )
+        return self
 
     @model_validator(mode="before")
     @classmethod
@@ -153,6 +195,8 @@ def load(arguments: Sequence[str]) -> Settings:
         return Settings(**vars(parser.parse_args(arguments)))
     except ValidationError as error:
         [first, *_] = error.errors()
+        if not first["loc"]:  # The error concerns several variables, and its message names them.
+            raise BadSettings(str(first["ctx"]["error"])) from error
         name = str(first["loc"][0])
         descriptions = {field.validation_alias: field.description for field in Settings.model_fields.values()}
         raise BadSettings(f"{name} ({descriptions[name]}): {first['msg']}") from error

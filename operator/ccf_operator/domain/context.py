@@ -20,7 +20,8 @@ from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.contract.layout import CCF
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import ClaimView, Observation, PodView
-from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
+from ccf_operator.domain.spec_digests import revision_digest, with_image, with_policy, with_settings
+from ccf_operator.domain.staging_pods import current_pod
 
 _Given = TypeVarTuple("_Given")
 _Result = TypeVar("_Result")
@@ -67,7 +68,8 @@ class ReadOnlyContext:
         fallback = self.status.active_fallback
         if fallback is None:
             return self.spec
-        return self.compute_once(_fallback_spec, fallback.settings, fallback.image, tuple(fallback.command))
+        command = tuple(fallback.command)
+        return self.compute_once(_fallback_spec, fallback.settings, fallback.image, command, fallback.host_data)
 
     @property
     def name(self) -> str:
@@ -107,11 +109,8 @@ class ReadOnlyContext:
         return self.attempt.winner
 
     def pod(self, record: NodeRecord) -> PodView | None:
-        """Return a node's pod. A pod with the same name but another owner or UID does not count."""
-        pod = self.observation.pods.get(record.name)
-        if pod is None or pod.owner_uid != self.uid or (record.pod_uid is not None and pod.uid != record.pod_uid):
-            return None
-        return pod
+        """Return a node's current pod, which may be its staging pod. Another owner's or UID's pod does not count."""
+        return current_pod(record, self.observation.pods, self.uid)
 
     def claim(self, volume: str) -> ClaimView | None:
         """Return a volume's PVC. A PVC with the same name but another UID does not count."""
@@ -166,9 +165,9 @@ class ReadOnlyContext:
 
 
 def _fallback_spec(
-    observation: Observation, settings: str | None, image: str, command: tuple[str, ...]
+    observation: Observation, settings: str | None, image: str, command: tuple[str, ...], host_data: str | None
 ) -> CCFNetworkSpec:
-    return with_image(with_settings(observation.spec, settings), image, list(command))
+    return with_policy(with_image(with_settings(observation.spec, settings), image, list(command)), host_data)
 
 
 def _revision(observation: Observation) -> str:

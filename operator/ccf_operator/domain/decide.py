@@ -110,6 +110,8 @@ def decide(observation: Observation) -> Plan:
 
     # The phase and the message describe the results of all other steps.
     summary.update_summary(draft, view, outcome, deletion)
+    # The members get their address in the reconcile that asks them to act. The summary has just recorded any hold.
+    kubernetes_objects.route_members(draft)
     return _finish(draft, deletion)
 
 

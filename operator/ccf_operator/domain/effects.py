@@ -28,7 +28,8 @@ class Order(IntEnum):
     NORMAL = auto()
     """One at a time, which leaves the API server free for the scheduler and the kubelets."""
     LAST = auto()
-    """One at a time, after everything else. These effects wait for a CCF node, or let the CCFNetwork disappear."""
+    """One at a time, after everything else. These effects wait for a CCF node, are optional, or let the CCFNetwork
+    disappear."""
 
 
 class Subject(NamedTuple):
@@ -164,7 +165,7 @@ class AnnotateClaim(_VolumeEffect):
 
 @dataclass(frozen=True)
 class ExpandClaim(_VolumeEffect):
-    """Raise the requested size of the PVC with this UID. The size is never lowered."""
+    """Set the requested size of the PVC with this UID. The size is always above the PVC's capacity."""
 
     uid: str
     size: str
@@ -224,6 +225,13 @@ class ShowVolume(_VolumeEffect):
 
 
 @dataclass(frozen=True)
+class HideVolume(_VolumeEffect):
+    """Undo `ShowVolume` on the PVC with this UID, so that another backup can be restored to it."""
+
+    uid: str
+
+
+@dataclass(frozen=True)
 class SendHistory(_NodeEffect):
     """Create the pod that sends the joiner `node` its missing ledger files from the volume of the node `source`.
 
@@ -265,6 +273,13 @@ class ScrubVolume(_NodeEffect):
 
 
 @dataclass(frozen=True)
+class CheckWrites(_NodeEffect):
+    """Create the pod that looks for this transaction on the volume of a running node."""
+
+    tx_id: TxID
+
+
+@dataclass(frozen=True)
 class ScrubSpareVolume(_VolumeEffect):
     """Create the pod that verifies the entire ledger that ends in this generation, on a volume without a node."""
 
@@ -273,8 +288,19 @@ class ScrubSpareVolume(_VolumeEffect):
 
 @dataclass(frozen=True)
 class CreateNode(_NodeEffect):
-    """Create the ConfigMap and the pod of a node, unless they exist."""
+    """Create the ConfigMap and the pod of a node, unless they exist.
 
+    For a node with a staging pod, this creates that pod until the status has its report.
+    """
+
+    order = Order.PODS
+
+
+@dataclass(frozen=True)
+class UngatePod(_PodEffect):
+    """Remove the operator's scheduling gate from the pod with this UID, after that UID is recorded."""
+
+    uid: str
     order = Order.PODS
 
 
@@ -303,7 +329,7 @@ class HoldPod(_PodEffect):
 
 @dataclass(frozen=True)
 class DeleteConfigMap(_Effect):
-    """Delete the configuration of a node whose pod is gone."""
+    """Delete the configuration of a node whose pod is gone, or a saved security policy that is no longer needed."""
 
     name: str
 
@@ -332,6 +358,37 @@ class LabelPod(_PodEffect):
 
 
 @dataclass(frozen=True)
+class SetGovernanceLabel(_PodEffect):
+    """Add the pod with this UID to the Service for members, or remove it if `service` is None.
+
+    `service` is the key of the pod's service. The label is added only while the stored status offers that service to
+    the members. This is separate from `LabelPod`, so that a failure does not affect the traffic of clients.
+    """
+
+    uid: str
+    service: str | None
+    order = Order.PODS
+
+    @property
+    def detail(self) -> str:
+        """Whether the label is added or removed."""
+        return "remove" if self.service is None else "add"
+
+
+@dataclass(frozen=True)
+class AnnotatePod(_PodEffect):
+    """Set annotations on the pod with this UID. A value of None removes the annotation."""
+
+    uid: str
+    annotations: tuple[tuple[str, str | None], ...]
+
+    @property
+    def detail(self) -> str:
+        """The annotations."""
+        return ", ".join(f"{key}={value}" for key, value in self.annotations)
+
+
+@dataclass(frozen=True)
 class SetOwnerReference(_Effect):
     """Restore the owner reference of the object with this UID, which was created for this network."""
 
@@ -347,7 +404,16 @@ class SetOwnerReference(_Effect):
 
 @dataclass(frozen=True)
 class ApplyServices(_Effect):
-    """Apply the two Services of the network."""
+    """Apply the client Service and the headless Service. The nodes need DNS records under each of `dns_suffixes`."""
+
+    dns_suffixes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class ApplyGovernanceService(_Effect):
+    """Apply the Service for members. The network works without it, so a name conflict is only reported."""
+
+    order = Order.LAST
 
 
 @dataclass(frozen=True)
@@ -496,7 +562,14 @@ class PublishEvent(_Effect):
 SignAsMember = AcknowledgeState | Propose | Withdraw
 """The effects that need the key of the operator member."""
 
-RoutineEffect = ApplyServices | ApplyNetworkPolicy | ApplyTrustedBudget | RemoveRecoveryBudget | ApplyIdentity
+RoutineEffect = (
+    ApplyServices
+    | ApplyGovernanceService
+    | ApplyNetworkPolicy
+    | ApplyTrustedBudget
+    | RemoveRecoveryBudget
+    | ApplyIdentity
+)
 """The effects that every reconcile of a healthy network requests. No decision waits for their outcome."""
 
 Effect = (
@@ -509,16 +582,21 @@ Effect = (
     | ProbeImage
     | FillVolume
     | ShowVolume
+    | HideVolume
     | SendHistory
     | BackfillVolume
     | CompareLedger
     | ScrubVolume
+    | CheckWrites
     | ScrubSpareVolume
     | CreateNode
+    | UngatePod
     | DeletePod
     | ReleasePod
     | DeleteConfigMap
     | LabelPod
+    | SetGovernanceLabel
+    | AnnotatePod
     | SetOwnerReference
     | HoldPod
     | RoutineEffect

@@ -14,7 +14,7 @@ from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod, Effect, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.nodes.termination import prove_pod_termination
-from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView
+from ccf_operator.domain.observation import FINAL_PHASES, MachineView, Observation, PodView
 from ccf_operator.model.labels import POD_FINALIZER
 
 
@@ -30,8 +30,14 @@ def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         if pod.name not in kept and may_release(pod, context.observation.machines, context.now):
             yield ReleasePod(pod=pod.name, uid=pod.uid)
     yield from final_annotations(context)
-    if not held:
+    if not held and not helpers_holding_claims(context.observation):
         yield RemoveFinalizer()
+
+
+def helpers_holding_claims(observation: Observation) -> list[str]:
+    """Return the pods without a finalizer that protect a ledger. Kubernetes deletes them with the CCFNetwork."""
+    pods = (observation.pods[name] for name in sorted(pods_holding_claims(observation)))
+    return [pod.name for pod in pods if POD_FINALIZER not in pod.finalizers and pod.machine and not pod.deleting]
 
 
 def may_release(pod: PodView, machines: Mapping[str, MachineView] | None, now: datetime) -> bool:

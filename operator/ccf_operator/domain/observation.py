@@ -6,7 +6,7 @@ This immutable data is the only input of a decision.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from functools import lru_cache
@@ -25,7 +25,7 @@ from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.model.labels import READERS, ROLE, VOLUME, VOLUME_ANNOTATION
+from ccf_operator.model.labels import HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
 
 FINAL_PHASES = frozenset({"Failed", "Succeeded"})
@@ -53,6 +53,11 @@ class ContainerView:
     terminated: Terminated | None = None
     waiting_reason: str | None = None
     waiting_message: str | None = None
+
+
+def staged_with(report: str) -> ContainerView:
+    """Return the view of a `stage` container that has succeeded in another pod."""
+    return ContainerView(terminated=Terminated(0, "Completed", report))
 
 
 @dataclass(frozen=True)
@@ -142,6 +147,26 @@ class PodView:
     """The digest (`sha256:…`) of the `ccf` container's image, if the kubelet has reported it."""
     run_as_user: int | None = None
     """The user ID that the containers run as."""
+    runtime_class: str | None = None
+    safe_to_evict: str | None = None
+    """The value of the Cluster Autoscaler's annotation."""
+    manages_safe_to_evict: bool = False
+    """Whether the operator has set that annotation."""
+    dns_suffix: str | None = None
+    """The suffix of the name that a node publishes, or None if it publishes its name in cluster DNS."""
+    own_vm: bool = False
+    """Whether a node's pod has its own VM."""
+    is_staging: bool = False
+    """Whether this is a staging pod, which runs only `stage` (`domain.staging_pods`)."""
+    follows_staging_pod: bool = False
+    """Whether this is a node's pod without an init container. `stage` then shows the result of the staging pod."""
+    is_gated: bool = False
+    """Whether the pod has the operator's scheduling gate. Such a pod has never run."""
+
+    @property
+    def has_finished_staging(self) -> bool:
+        """Whether this is a staging pod whose success the kubelet has reported."""
+        return self.is_staging and self.stage.terminated is not None and self.stage.terminated.exit_code == 0
 
     @property
     def volume(self) -> str | None:
@@ -177,6 +202,12 @@ class VolumeSnapshotView:
     restore_size: str | None = None
     backup_uid: str | None = None
     """The UID of the CCFBackup that the VolumeSnapshot belongs to."""
+    network: str | None = None
+    """The name of the network whose volume the operator took the snapshot of."""
+    volume: str | None = None
+    """The name of the source PVC. A VolumeSnapshot that a cluster restore tool imported has none."""
+    taken_at: datetime | None = None
+    """The time of the snapshot, as the storage driver reports it."""
 
 
 @dataclass(frozen=True)
@@ -212,6 +243,7 @@ class ClaimView:
     expansion_problem: str | None = None
     """The message from the storage driver or a kubelet that explains why the volume is not expanding."""
     storage_class: str | None = None
+    access_modes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -247,6 +279,32 @@ class MachineView:
     """Whether it is marked unschedulable, for example during a drain."""
     deleting: bool = False
     """Whether the Node object is being deleted but still has a finalizer."""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def zone(self) -> str | None:
+        """The zone, or None if the Kubernetes node has no zone label."""
+        return self.labels.get(ZONE)
+
+
+@dataclass(frozen=True)
+class HostView:
+    """A Kubernetes node that matches the network's node selector, whether or not the network uses it."""
+
+    name: str
+    domains: Mapping[str, str]
+    """Its labels for the zone and for the topology keys in the spec."""
+    schedulable: bool = True
+    """Whether it is Ready, is not being drained, and has only taints that the network's pods tolerate."""
+
+    def domain(self, key: str) -> str | None:
+        """Return its domain for a topology key, or None if it lacks that label."""
+        return self.name if key == HOSTNAME else self.domains.get(key)
+
+    @property
+    def group(self) -> tuple[object, ...]:
+        """A value that is equal for Kubernetes nodes that are interchangeable for placement."""
+        return self.schedulable, *sorted(self.domains.items())
 
 
 @dataclass(frozen=True)
@@ -261,6 +319,19 @@ class MemberFiles:
 
 
 @dataclass(frozen=True)
+class PolicyInputs:
+    """The security policies of a confidential network."""
+
+    texts: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The available policies by digest: the one in the user's ConfigMap, and saved ones that new nodes may need."""
+    given: str | None = None
+    """The digest of the policy in the user's ConfigMap, or None if `problem` explains why it is unusable."""
+    problem: str = ""
+    copies: frozenset[str] = frozenset()
+    """The names of the ConfigMaps in which the operator has saved policies."""
+
+
+@dataclass(frozen=True)
 class SpecReferences:
     """The contents of the files that the spec refers to. `problems` lists those that are missing or invalid."""
 
@@ -270,6 +341,11 @@ class SpecReferences:
     as_written: SpecReferences | None = field(default=None, repr=False, compare=False)
     """The same files before they were decoded and serialized again. Only `first_node_digest` may use them, because
     they can contain a private key."""
+    policy: PolicyInputs = field(default_factory=PolicyInputs)
+
+    def with_policy(self, policy: PolicyInputs) -> SpecReferences:
+        """Return these references with the security policies, and with their problem if they have one."""
+        return replace(self, policy=policy, problems=(*self.problems, *filter(None, [policy.problem])))
 
 
 @dataclass(frozen=True)
@@ -403,6 +479,12 @@ class Observation:
     """The names of the nodes' ConfigMaps."""
     machines: Mapping[str, MachineView] | None
     answers: Mapping[str, NodeAnswers]
+    hosts: tuple[HostView, ...] | None = None
+    """The Kubernetes nodes that the network could use, or None if the operator may not watch Kubernetes nodes.
+
+    They come from the watch and can be stale. In a large cluster, only some of the interchangeable ones are included,
+    so look up a Kubernetes node that the network uses in `machines`.
+    """
     persistent_volumes: Mapping[str, PersistentVolumeView | None] = field(default_factory=dict)
     """The current and former PersistentVolumes of the PVCs, by name.
 
@@ -443,6 +525,8 @@ class Observation:
     The primary can belong to an open, an opening or a recovering service. The value is None if there is no known
     primary, or if nothing depends on this information.
     """
+    allowed_host_data: frozenset[str] = frozenset()
+    """The SEV-SNP host data in the join policy. It is read only while a new security policy waits to be rolled out."""
     read: Mapping[str, ReadProgress] = field(default_factory=dict)
     """The progress that each running `stage` container reported, by pod name."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)

@@ -41,6 +41,8 @@ def requeue_after(context: ReadOnlyContext) -> float:
     if _is_blocked_on_input(context):
         return _blocked_interval(status, context.now)
     attempt = status.attempt
+    if status.opening_hold is not None and status.phase is Phase.BLOCKED:
+        return WAITING
     if attempt is not None:
         waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
         return WAITING if waits and attempt.timeline.accepted_at is None else BUSY

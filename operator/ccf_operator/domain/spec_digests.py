@@ -27,6 +27,7 @@ _NON_POD_FIELDS = {
     "service_identity",
     "governance",
     "rollout",
+    "services",
     "network_policy",
     "service_subject_name",
     "cose_signatures",
@@ -40,7 +41,12 @@ _NEW_POD_FIELDS = {"image_pull_policy", "image_pull_secrets", "certificates", "c
 _PVC_FIELDS = {"size", "storage_class_name", "access_mode"}
 """The fields of `spec.storage` that affect PVCs."""
 
-_FOR_THE_OPERATOR = {"snapshots": {"keep", "time_interval"}, "storage": {"scrub_interval", "retention"}}
+_FOR_THE_OPERATOR = {
+    "snapshots": {"keep", "time_interval"},
+    "storage": {"scrub_interval", "retention"},
+    "pods": {"helper_resources"},
+    "confidential": {"allow_virtual"},
+}
 """The nested fields that only the operator uses, or whose change replaces no node."""
 
 _FOR_THE_SCHEDULER = {"pods": {"host_spread", "zone_spread", "topology_spread_constraints", "priority_class_name"}}
@@ -53,6 +59,7 @@ _PLANNED = {
     "command",
     "join_address",
     "join_port",
+    "dns_suffix",
     "closed_endpoints",
     "service_certificate",
     "spec_digest",
@@ -101,7 +108,10 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
         if name in divided:
             fields[name] = {part: kept for part, kept in all_parts.items() if part not in value}
     try:
-        for name, value in dict(json.loads(settings)).items():
+        stored = dict(json.loads(settings))
+        if "confidential" not in stored:  # `allow_virtual` alone is not a valid section
+            fields.pop("confidential", None)
+        for name, value in stored.items():
             fields[name] = {**fields.get(name, {}), **value} if name in divided else value
         if fields.get("image") != spec.image:
             fields.pop("ccf_version", None)
@@ -112,7 +122,7 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
 
 def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
     """Return the digest of all inputs of a first node. The node count and the recovery settings do not count."""
-    fields = _node_fields(spec, {"nodes", "recovery", "governance", "network_policy", "restore", "rollout"})
+    fields = _node_fields(spec, {"nodes", "recovery", "governance", "services", "network_policy", "restore", "rollout"})
     inputs = inputs.as_written or inputs  # released operators recorded digests of the files as they were written
     members = [[m.name, m.certificate, m.encryption_public_key, m.data, m.recovery_role] for m in inputs.members]
     return digest([fields, inputs.constitution, members])
@@ -138,6 +148,14 @@ def with_image(spec: CCFNetworkSpec, image: str, command: list[str]) -> CCFNetwo
     return spec.model_copy(update={"image": image, "command": command, "ccf_version": version})
 
 
+def with_policy(spec: CCFNetworkSpec, host_data: str | None) -> CCFNetworkSpec:
+    """Return the spec with the security policy that has this digest. An ordinary spec is returned unchanged."""
+    if spec.confidential is None:
+        return spec
+    policy = spec.confidential.security_policy.model_copy(update={"host_data": host_data})
+    return spec.model_copy(update={"confidential": spec.confidential.model_copy(update={"security_policy": policy})})
+
+
 def node_digest(record: NodeRecord) -> str:
     """Return the digest of the record fields that were fixed when the node was planned.
 
@@ -151,7 +169,7 @@ def spec_of_node(
 ) -> CCFNetworkSpec | None:
     """Reconstruct the spec that a node was planned from, or return None if that is not possible.
 
-    The result is the current spec with the image and command from the node's record. If the node belongs to the
+    The result is the current spec with the image, command and policy from the record. If the node belongs to the
     revision `current`, the settings of that revision apply too. If any other input has changed, the result is None,
     because the record holds only digests of the other inputs.
 
@@ -163,7 +181,7 @@ def spec_of_node(
         spec = with_settings(spec, current.settings)
     for version in (spec.ccf_version, None):  # `ccf_version` describes only the spec's current image.
         made_of = {"image": record.image, "command": record.entrypoint, "ccf_version": version}
-        planned = spec.model_copy(update=made_of)
+        planned = with_policy(spec.model_copy(update=made_of), record.host_data)
         files_match = record.started_from in (None, first_node_digest(planned, inputs))
         if files_match and record.spec_digest == pod_spec_digest(planned):
             return planned
@@ -173,6 +191,11 @@ def spec_of_node(
 def scanner_digest(spec: CCFNetworkSpec, image: str) -> str:
     """Return the digest of all inputs of a pod that reads a volume. `image` is the `stage` image."""
     return digest([spec.pods.model_dump(mode="json", exclude_defaults=True), image, _secrets(spec)])
+
+
+def restore_digest(spec: CCFNetworkSpec) -> str | None:
+    """Return the digest of `spec.restore`, or None if it is not set."""
+    return digest(spec.restore.model_dump(mode="json", exclude_defaults=True)) if spec.restore is not None else None
 
 
 def probe_digest(spec: CCFNetworkSpec) -> str:

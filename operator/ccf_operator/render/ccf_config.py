@@ -22,6 +22,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.contract import layout
 from ccf_operator.model import names
 from ccf_operator.model.durations import Duration, milliseconds
+from ccf_operator.render.attested_pod import attestation_settings
 from ccf_operator.render.node_spec import NodeOrder
 
 JOIN_RETRY_MS = 1000
@@ -95,7 +96,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "join_port": record.join_port,
         "node_port": names.NODE_PORT,
         "alternative_names": alternative_names(order),
-        "platform": (spec.enclave or Enclave()).platform,
+        "platform": (spec.enclave or Enclave(platform="SNP" if spec.is_confidential else "Virtual")).platform,
         "node_subject_name": spec.certificates.subject_name,
         "node_validity_days": spec.certificates.node_validity_days,
         "curve_id": spec.certificates.curve_id,
@@ -131,7 +132,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         },
         "service_subject_name": spec.service_subject_name,
         "cose_signatures": _explicit_settings(spec.cose_signatures),
-        "attestation": _explicit_settings(spec.attestation, "host_data_transparent_statement_path"),
+        "attestation": _explicit_settings(attestation_settings(spec), "host_data_transparent_statement_path"),
         "host_data_transparent_statement_path": spec.attestation.host_data_transparent_statement_path,
         "jwt": _with_milliseconds(spec.jwt, "key_refresh_interval"),
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
@@ -198,18 +199,18 @@ def _with_milliseconds(part: ApiModel, interval: str) -> dict[str, Any]:
 def alternative_names(order: NodeOrder) -> list[str]:
     """Return the subject alternative names of the node's certificate.
 
-    They are the node's own name for peers and joiners, the Service's names for clients, and any names in the spec.
+    They are the node's own name for peers and joiners, the names of the Services for clients and for members, and any
+    names in the spec. A node that publishes a name under a DNS suffix also keeps its name in cluster DNS.
     """
-    service = names.client_service(order.network.name)
+    services = names.client_service(order.network.name), names.governance_service(order.network.name)
     namespace = order.network.namespace
+    domains = "", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.{order.platform.cluster_domain}"
+    in_cluster = names.host(order.record.name, order.network.name, namespace, order.platform.cluster_domain)
     own = [
         f"dNSName:{name}"
         for name in (
-            order.host,
-            service,
-            f"{service}.{namespace}",
-            f"{service}.{namespace}.svc",
-            f"{service}.{namespace}.svc.{order.platform.cluster_domain}",
+            *dict.fromkeys((order.host, in_cluster)),
+            *(service + domain for service in services for domain in domains),
         )
     ]
     return [*own, *(name for name in order.spec.certificates.subject_alt_names if name not in own)]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,6 +10,7 @@ from ccf_operator.contract import layout
 from ccf_operator.contract.stage_plan import Former, HistoryPlan, StagePlan, dump_plan
 from ccf_operator.domain.spec_digests import node_digest
 from ccf_operator.model import labels, names
+from ccf_operator.model.text import to_json
 from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.node_spec import NodeOrder
@@ -110,8 +110,3 @@ def _files(order: NodeOrder) -> dict[str, str]:
         if member.data is not None:
             files[layout.member_data(index)] = to_json(member.data)
     return files
-
-
-def to_json(value: object) -> str:
-    """Serialize a value as a JSON file for the ConfigMap."""
-    return json.dumps(value, indent=2) + "\n"

@@ -29,6 +29,8 @@ class Platform:
     """The cluster's DNS domain."""
     operator_pods: OperatorPods | None = None
     """The only pods that may use the nodes' operator interface. If it is None, no NetworkPolicy is created."""
+    ipv6_first: bool = False
+    """Whether the primary address of a pod is an IPv6 address."""
 
 
 @dataclass(frozen=True)
@@ -83,7 +85,13 @@ class NodeOrder:
     @property
     def host(self) -> str:
         """The DNS name that the node publishes."""
-        return names.host(self.record.name, self.network.name, self.network.namespace, self.platform.cluster_domain)
+        network, domain = self.network, self.platform.cluster_domain
+        return names.host(self.record.name, network.name, network.namespace, domain, self.record.dns_suffix)
+
+    @property
+    def security_policy(self) -> str | None:
+        """The text of the node's security policy, or None if it has none or the text is not available."""
+        return self.inputs.policy.texts.get(self.spec.host_data or "")
 
     @property
     def version(self) -> CCFVersion:
@@ -137,6 +145,8 @@ def order(
     planned = spec_of_node(spec, inputs, record, status.current_revision)
     if planned is None:
         raise NotRenderable(f"Node {node} cannot be created, because the spec changed after the node was planned.")
+    if planned.is_confidential and planned.host_data not in inputs.policy.texts:
+        raise NotRenderable(f"The security policy of node {node} is not available. {inputs.policy.problem}".rstrip())
     if record.image is not None and record.stage_image is not None:
         platform = replace(platform, stage_image=record.stage_image)
     version = version_or_none(record.image_version or planned.ccf_version)

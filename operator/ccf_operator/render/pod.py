@@ -10,7 +10,8 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.pod_settings import Spread
+from ccf_operator.api.pod_settings import UserAssignment
+from ccf_operator.api.rollout_status import Revision
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.contract import layout
@@ -18,7 +19,9 @@ from ccf_operator.contract.layout import CCF, STAGE
 from ccf_operator.domain.rollout.revisions import revision_of
 from ccf_operator.model import labels, names
 from ccf_operator.model.labels import Role
+from ccf_operator.render.attested_pod import attested
 from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.scheduling import scheduling_terms
 
 GRACE_SECONDS = 30
 """The termination grace period. CCF normally exits within 0.1 s (CCF facts §10), so this matters only if it hangs."""
@@ -39,10 +42,11 @@ The API declares the other fields only so that validation can reject them.
 """
 
 _TOLERATED = ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable")
-_HOST = "kubernetes.io/hostname"
-_ZONE = "topology.kubernetes.io/zone"
-_ANTI_AFFINITY_ROLES = [Role.NODE.value, Role.WINNER.value]
-"""The roles that pod anti-affinity selects. Candidates are excluded because they must run where their volumes are."""
+
+
+def unreachable_tolerations() -> list[dict[str, str]]:
+    """Return the tolerations that keep a pod from being evicted when its Kubernetes node is unreachable."""
+    return [{"key": key, "operator": "Exists", "effect": "NoExecute"} for key in _TOLERATED]
 
 
 def role(order: NodeOrder) -> Role:
@@ -51,9 +55,9 @@ def role(order: NodeOrder) -> Role:
 
 
 def pod(order: NodeOrder) -> dict[str, Any]:
-    """Return the pod of a node. It meets the `restricted` Pod Security Standard."""
+    """Return the pod of a node. Unless it is attested, it meets the `restricted` Pod Security Standard."""
     spec, record, network = order.spec, order.record, order.network
-    pods, revision = spec.pods, revision_of(record)
+    pods, revision = spec.node_pods, revision_of(record)
     manifest: dict[str, Any] = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -70,8 +74,10 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **pods.annotations,
                 **labels.network_annotations(network),
                 **({labels.SPEC_DIGEST: record.spec_digest} if record.spec_digest is not None else {}),
-                **({labels.REVISION: revision.model_dump_json(by_alias=True)} if revision is not None else {}),
+                **({labels.REVISION: _as_json(revision)} if revision is not None else {}),
                 **({labels.JOIN_TARGET: record.join_target} if record.join_target is not None else {}),
+                **({labels.DNS_SUFFIX: record.dns_suffix} if record.dns_suffix is not None else {}),
+                **({labels.OWN_VM: "true"} if record.own_vm else {}),
             },
             "finalizers": [labels.POD_FINALIZER],
             "ownerReferences": [labels.owner_reference(network)],
@@ -84,13 +90,9 @@ def pod(order: NodeOrder) -> dict[str, Any]:
             "automountServiceAccountToken": False,
             "enableServiceLinks": False,
             "securityContext": pod_security(spec),
-            "tolerations": [
-                *({"key": key, "operator": "Exists", "effect": "NoExecute"} for key in _TOLERATED),
-                *pods.tolerations,
-            ],
-            "affinity": {"podAntiAffinity": _host_spread(order)},
-            "topologySpreadConstraints": _topology_spread(order),
-            "initContainers": [_stage(order)],
+            "tolerations": [*unreachable_tolerations(), *pods.tolerations],
+            **scheduling_terms(network, pods, record),
+            "initContainers": [stage_container(order)],
             "containers": [ccf_container(order)],
             "volumes": [
                 # List the PVC only once. A pod with two volumes for the same PVC hangs.
@@ -111,10 +113,15 @@ def pod(order: NodeOrder) -> dict[str, Any]:
         body["serviceAccountName"] = pods.service_account_name
     if spec.image_pull_secrets:
         body["imagePullSecrets"] = [{"name": secret.name} for secret in spec.image_pull_secrets]
-    return manifest
+    return attested(manifest, order) if spec.is_confidential else manifest
 
 
-def _stage(order: NodeOrder) -> dict[str, Any]:
+def _as_json(revision: Revision) -> str:
+    return revision.model_dump_json(by_alias=True, exclude={"host_data"} if revision.host_data is None else None)
+
+
+def stage_container(order: NodeOrder) -> dict[str, Any]:
+    """Return the container that prepares the node's generation on its volume."""
     return {
         "name": STAGE,
         "image": order.platform.stage_image,
@@ -169,12 +176,16 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
             {"name": "work", "mountPath": layout.WORK},
         ],
     }
-    if order.hands_over:
+    # All attested pods have the same hook. It simply stops a node that is not configured to hand over.
+    if order.hands_over or (spec.is_confidential and spec.ignore_first_sigterm):
         container["lifecycle"] = {"preStop": {"exec": {"command": ["/bin/sh", "-c", _HAND_OVER]}}}
     if spec.env:
         container["env"] = [{"name": variable.name, "value": variable.value} for variable in spec.env]
     if spec.image_pull_policy is not None:
         container["imagePullPolicy"] = spec.image_pull_policy
+    if order.platform.ipv6_first:
+        # The kubelet probes only the pod's primary address, where CCF does not listen, so the pod would never be Ready.
+        del container["readinessProbe"]
     return container
 
 
@@ -185,12 +196,11 @@ def _log_level_option(order: NodeOrder) -> str:
 def pod_security(spec: CCFNetworkSpec) -> dict[str, Any]:
     """Return the security context for every pod that mounts a volume of the network."""
     user, selinux, more = spec.pods.run_as_user, spec.pods.se_linux_options, spec.pods.security_context
+    is_fixed = spec.pods.user_assignment is UserAssignment.FIXED
     return {
         **({"seLinuxOptions": {"level": selinux.level}} if selinux is not None else {}),
         "runAsNonRoot": True,
-        "runAsUser": user,
-        "runAsGroup": user,
-        "fsGroup": user,
+        **({"runAsUser": user, "runAsGroup": user, "fsGroup": user} if is_fixed else {}),
         # Change ownership only if the volume's root has another owner, so that old generations stay untouched.
         "fsGroupChangePolicy": "OnRootMismatch",
         "seccompProfile": {"type": "RuntimeDefault"},
@@ -210,36 +220,3 @@ def confined() -> dict[str, Any]:
         "readOnlyRootFilesystem": True,
         "capabilities": {"drop": ["ALL"]},
     }
-
-
-def _host_spread(order: NodeOrder) -> dict[str, Any]:
-    term = {
-        "topologyKey": _HOST,
-        "labelSelector": {
-            "matchLabels": labels.network_labels(order.network),
-            "matchExpressions": [{"key": labels.ROLE, "operator": "In", "values": _ANTI_AFFINITY_ROLES}],
-        },
-    }
-    if role(order) is Role.NODE and order.spec.pods.host_spread is Spread.REQUIRED:
-        return {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
-    return {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "podAffinityTerm": term}]}
-
-
-def _topology_spread(order: NodeOrder) -> list[dict[str, Any]]:
-    """Return the spec's topology spread constraints, plus one for zones unless the spec has its own.
-
-    The constraints never block a candidate, because it must run where its volume is.
-    """
-    given, zones = order.spec.pods.topology_spread_constraints, order.spec.pods.zone_spread
-    wanted = [(one.topology_key, one.max_skew, one.when_unsatisfiable == "DoNotSchedule") for one in given]
-    if all(key != _ZONE for key, _, _ in wanted):
-        wanted.insert(0, (_ZONE, 1, zones is Spread.REQUIRED))
-    return [
-        {
-            "maxSkew": skew,
-            "topologyKey": key,
-            "whenUnsatisfiable": "DoNotSchedule" if required and role(order) is Role.NODE else "ScheduleAnyway",
-            "labelSelector": {"matchLabels": labels.network_labels(order.network)},
-        }
-        for key, skew, required in wanted
-    ]

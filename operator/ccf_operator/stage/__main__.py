@@ -4,6 +4,8 @@ The `scan` subcommand reports what a volume contains, for a network whose object
 
 `scrub` verifies the ledger on a volume while its node is running.
 
+`find` checks that a transaction of a running node has reached the volume. It is read-only.
+
 `compare` checks previously verified files that a candidate's `stage` container skipped to save time.
 
 `send` sends a joiner the ledger files from this volume that the joiner lacks.
@@ -55,6 +57,7 @@ def main(arguments: Sequence[str]) -> int:
         "survey": _survey,
         "scan": _scan,
         "scrub": _scrub,
+        "find": _find,
         "compare": _compare,
         "send": _send,
         "backfill": _backfill,
@@ -143,6 +146,24 @@ def _scrub(arguments: Sequence[str]) -> int:
         return ExitCode.DISK_ERROR if error.errno in _DISK_ERRORS else failed
     options.termination_log.write_text(dump_report(report))
     return ExitCode.STAGED
+
+
+def _find(arguments: Sequence[str]) -> int:
+    parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage find", description=__doc__)
+    parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
+    parser.add_argument("--generation", type=int, required=True, help="generation of the running node")
+    parser.add_argument("--tx-id", type=TxID.parse, required=True, metavar="TXID", help="transaction to look for")
+    parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="where to write the error")
+    options = parser.parse_args(arguments)
+    from ccf_operator.stage.find_transaction import has_transaction
+
+    try:
+        is_found = has_transaction(options.volume, options.generation, options.tx_id)
+    except OSError as error:
+        return _fail(error, options.termination_log)
+    _log("searched", found=is_found)
+    options.termination_log.write_text("")
+    return ExitCode.STAGED if is_found else ExitCode.MISSING
 
 
 def _compare(arguments: Sequence[str]) -> int:

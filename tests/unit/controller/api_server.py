@@ -9,6 +9,7 @@ from typing import Any
 
 from ccf_operator.kube.gateway import Raw
 
+_VERSION = "/metadata/resourceVersion"
 _COLLECTION = re.compile("/namespaces/[^/]+/[^/]+$")
 
 
@@ -71,9 +72,19 @@ class ApiServer:
         if method == "DELETE":
             return Answer(200, self.objects.pop(path, {}))
         if method == "PATCH":
-            self._change(path, body)
-            return Answer(200, {})
+            if isinstance(body, list):
+                path = path.removesuffix("/status")
+                if any(self._is_outdated(path, one["value"]) for one in body if one["path"] == _VERSION):
+                    return Answer(409, {"reason": "Conflict"})
+                self._change(path, body)
+            else:
+                self.replace(path, _merged(self.objects[path], body))
+            return Answer(200, self.objects[path])
         if method == "PUT":
+            if path not in self.objects:
+                return Answer(404, {"reason": "NotFound"})
+            if self._is_outdated(path, body["metadata"].get("resourceVersion")):
+                return Answer(409, {"reason": "Conflict"})
             self.replace(path, body)
             return Answer(200, self.objects[path])
         assert method == "POST"
@@ -85,11 +96,19 @@ class ApiServer:
         self.replace(place, body)
         return Answer(201, body)
 
-    def _change(self, path: str, patch: list[Raw]) -> None:
+    def _is_outdated(self, path: str, version: str | None) -> bool:
+        return version not in (None, self.objects[path]["metadata"]["resourceVersion"])
+
+    def _change(self, place: str, patch: list[Raw]) -> None:
         """Write the status of an object, as the operator does."""
-        place = path.removesuffix("/status")
         [status] = [one["value"] for one in patch if (one["op"], one["path"]) == ("add", "/status")]
         self.replace(place, {**self.objects[place], "status": status})
+
+
+def _merged(found: Raw, patch: Raw) -> Raw:
+    """Apply a JSON merge patch."""
+    changed = {key: _merged(found.get(key) or {}, one) if isinstance(one, dict) else one for key, one in patch.items()}
+    return {key: value for key, value in {**found, **changed}.items() if value is not None}
 
 
 def _is_selected(found: Raw, selector: str) -> bool:

@@ -21,6 +21,7 @@ class Nodes:
         self.reached = {HERE.host: True, THERE.host: True}
         self.speaks = {host: asyncio.Event() for host in self.reached}
         self.says_first: dict[str, NodeAnswers] = {}
+        self.asked_for_platform: list[str] = []
         self.given_up = 0
         self.heard = asyncio.Event()
 
@@ -36,8 +37,10 @@ class Nodes:
         expected_node_id: str | None,
         timeout: float = 2.0,  # noqa: ASYNC109
         so_far: Callable[[NodeAnswers], None],
+        with_platform: bool = False,
     ) -> NodeAnswers:
         self.asked.append((host, expected_node_id))
+        self.asked_for_platform += [host] if with_platform else []
         if host in self.says_first:
             so_far(self.says_first[host])
         try:
@@ -61,6 +64,15 @@ async def test_all_are_asked_side_by_side_and_answer_under_their_names() -> None
     found = await reconcile_pass
     assert sorted(nodes.asked) == [("10.0.0.1", "aa"), ("10.0.0.2", "bb")]
     assert {name: answers.problem for name, answers in found.items()} == {"a": HERE.host, "b": THERE.host}
+
+
+async def test_only_nodes_without_a_known_platform_are_asked_for_it() -> None:
+    nodes = Nodes()
+    nodes.let(HERE, THERE)
+    poller = poller_of(nodes)
+    await poller.answers({"a": HERE, "b": THERE}, without_platform={"b"})
+    await poller.answers({"a": HERE, "b": THERE})
+    assert (len(nodes.asked), nodes.asked_for_platform) == (4, [THERE.host])
 
 
 async def test_one_that_was_silent_keeps_nobody_waiting_and_is_heard_in_the_next_pass() -> None:

@@ -10,18 +10,23 @@ import yaml
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, Runbook, runbook_of
+from ccf_operator.member.findings import CheckName
 from pages import ROOT, commands
 
 RUNBOOKS = ROOT / "docs/runbooks"
 TRIAGE = (RUNBOOKS / "README.md").read_text()
 PAGES = sorted(page.name for page in RUNBOOKS.glob("*.md") if page.name != "README.md")
-ALERTS = {
-    rule["alert"]: rule["annotations"]["runbook_url"]
-    for group in yaml.safe_load((ROOT / "charts/ccf-operator/alerts.yaml").read_text())["groups"]
-    for rule in group["rules"]
-}
 FIRST_SCREEN = 24
 """The number of lines in a standard terminal."""
+
+
+def alerts_of(chart: str) -> dict[str, str]:
+    """Return the path of each alert's runbook."""
+    groups = yaml.safe_load((ROOT / "charts" / chart / "alerts.yaml").read_text())["groups"]
+    return {rule["alert"]: rule["annotations"]["runbook_url"] for group in groups for rule in group["rules"]}
+
+
+ALERTS, AGENT_ALERTS = alerts_of("ccf-operator"), alerts_of("ccf-member-agent")
 
 
 def triage_table(heading: str) -> set[tuple[str, str]]:
@@ -50,6 +55,17 @@ def test_the_triage_table_matches_the_reasons() -> None:
 
 def test_the_triage_table_matches_the_alerts() -> None:
     assert triage_table("Runbooks by alert") == set(ALERTS.items())
+    assert triage_table("Alerts of a member agent") == set(AGENT_ALERTS.items())
+
+
+def test_the_agents_runbook_has_one_row_for_each_check() -> None:
+    text = (RUNBOOKS / "agent-refused.md").read_text()
+    table = text.partition("\n| Check |")[2].partition("\n\n")[0]
+    assert re.findall(r"^\| `(\w+)` \| .+ \| .+ \|$", table, re.MULTILINE) == list(CheckName)
+
+
+def test_the_agents_runbook_mentions_its_alerts() -> None:
+    assert [alert for alert, path in AGENT_ALERTS.items() if f"`{alert}`" not in (ROOT / path).read_text()] == []
 
 
 def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs() -> None:
@@ -57,7 +73,7 @@ def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs(
 
 
 def test_the_code_knows_every_runbook() -> None:
-    assert {*Runbook, "recover-by-hand.md"} == set(PAGES)
+    assert {*Runbook, "recover-by-hand.md", "agent-refused.md"} == set(PAGES)
     assert {one.path for one in Runbook} == {*ALERTS.values(), *(m.runbook.path for m in MEANINGS if m.runbook)}
 
 

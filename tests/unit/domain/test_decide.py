@@ -275,6 +275,23 @@ def test_a_disabled_recovery_says_how_to_enable_it() -> None:
     assert "kubectl" in world.status.next_step
 
 
+def test_disabling_recovery_abandons_the_attempt_and_enabling_it_starts_another() -> None:
+    world = World().running()
+    enabled = world.spec
+    world.kill(*world.living())
+    world.step()
+    assert world.attempt.winner is None
+
+    world.spec = World(recovery={"mode": "Disabled"}).spec
+    world.settle()
+    assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "RecoveryDisabled")
+    assert [past.result for past in world.status.history] == [AttemptResult.ABANDONED]
+
+    world.spec = enabled
+    world.settle()
+    assert (world.attempt.number, world.attempt.phase) == (2, AttemptPhase.AWAITING_MEMBERS)
+
+
 def test_a_winner_that_dies_alone_starts_the_recovery_anew() -> None:
     world = World(nodes=1).running()
     committed = world.write(5)

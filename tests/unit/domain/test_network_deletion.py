@@ -2,14 +2,29 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
-from ccf_operator.domain.observation import ContainerView, PodView
+from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView
 from ccf_operator.domain.steps.network_deletion import terminate_network
-from unit.domain.given import OLD, attempt, candidate, context, end, ended_container, machine, pod, record, status
+from ccf_operator.model import names
+from unit.domain.given import (
+    OLD,
+    attempt,
+    candidate,
+    claim,
+    context,
+    end,
+    ended_container,
+    machine,
+    pod,
+    record,
+    status,
+)
 
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
 
@@ -80,3 +95,16 @@ def test_members_are_not_waited_for_any_more() -> None:
     ctx = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
     terminate_network(ctx, find_deletion(ctx))
     assert ctx.status.governance is None
+
+
+@pytest.mark.parametrize(
+    ("policy", "fields", "waits"),
+    [("Delete", {}, True), ("Retain", {}, False), ("Delete", {"machine": None}, False)],
+)
+def test_the_network_stays_while_a_scanner_protects_a_ledger(policy, fields, waits) -> None:
+    found = claim("v-x", deleting=True)
+    scanner = pod(names.volume_scanner("bank", found.uid), finalizers=(), **fields)
+    volumes = {"pv-v-x": PersistentVolumeView("pv-v-x", "uid-pv", policy)}
+    draft = down(scanner, claims={"v-x": found}, persistent_volumes=volumes)
+    assert to_pods(draft) == ([] if waits else [RemoveFinalizer()])
+    assert (f"delete pod {scanner.name}" in draft.status.next_step) is waits

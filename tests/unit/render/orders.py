@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -10,10 +11,11 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.observation import MemberFiles, SpecReferences
+from ccf_operator.domain.observation import MemberFiles, PolicyInputs, SpecReferences
 from ccf_operator.model import names
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.model.security_policy import host_data_of
 from ccf_operator.render.node_spec import NodeOrder, Platform, order
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
@@ -30,6 +32,15 @@ INPUTS = SpecReferences(
         MemberFiles("bob", "bob's certificate", None, None, None),
     ),
 )
+
+POLICY = 'package policy\n\napi_version := "0.10.0"'
+
+
+def confidential(policy: str | None = POLICY) -> dict[str, Any]:
+    """Return `spec.confidential` with the digest of this policy, as the observer fills it in."""
+    digest = {"hostData": host_data_of(policy)} if policy is not None else {}
+    source = {"configMapKeyRef": {"name": "policy", "key": "policy.rego"}, **digest}
+    return {"platform": "AKSVirtualNodes", "securityPolicy": source}
 
 
 def spec(**changes: Any) -> CCFNetworkSpec:
@@ -78,4 +89,5 @@ def order_of(command: Command, /, **changes: Any) -> NodeOrder:
     wanted, planned = spec(**changes), status(command)
     if (interval := wanted.snapshots.time_interval) is not None:
         planned.nodes[0].snapshot_interval_ms = milliseconds(interval)
-    return order(PLATFORM, NETWORK, wanted, planned, INPUTS, NODE)
+    inputs = replace(INPUTS, policy=PolicyInputs({host_data_of(POLICY): POLICY})) if wanted.is_confidential else INPUTS
+    return order(PLATFORM, NETWORK, wanted, planned, inputs, NODE)

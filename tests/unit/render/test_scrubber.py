@@ -5,6 +5,7 @@ import json
 import pytest
 
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
+from ccf_operator.model.labels import SAFE_TO_EVICT
 from ccf_operator.model.txid import TxID
 from ccf_operator.render.helper_pods import scrubber_pod, spare_scrubber_pod
 from unit.render import orders
@@ -56,3 +57,9 @@ def test_the_scrubber_of_a_spare_volume_follows_no_node_and_can_remove_nothing()
     assert [mount["subPath"] for mount in container["volumeMounts"] if not mount.get("readOnly")] == ["verified"]
     assert container["args"][-5:] == ["--generation", "3", "--keep-snapshots", "3", "--whole"]
     assert "affinity" not in made["spec"]
+
+
+@pytest.mark.parametrize(("given", "expected"), [({}, "true"), ({SAFE_TO_EVICT: "false"}, "false")])
+def test_the_autoscaler_may_move_the_scrubber_of_an_unused_volume(given: dict[str, str], expected: str) -> None:
+    made = spare_scrubber_pod(orders.spec(pods={"annotations": given}), orders.NETWORK, "operator:1", "claim", 3)
+    assert made["metadata"]["annotations"][SAFE_TO_EVICT] == expected

@@ -26,6 +26,9 @@ REFUSABLE: tuple[type[fx.Effect], ...] = (
     fx.AnnotateClaim,
     fx.ScanVolume,
     fx.DeleteConfigMap,
+    fx.UngatePod,
+    fx.SetGovernanceLabel,
+    fx.ApplyGovernanceService,
 )
 """Kinds of effects that a policy, a quota or a webhook may refuse."""
 

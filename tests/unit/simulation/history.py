@@ -21,6 +21,7 @@ from ccf_operator.controller.execute.refused_effects import RefusedEffects, depe
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import Plan, decide
+from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.observation import (
     DecisionView,
@@ -35,6 +36,7 @@ from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels, names
 from required_actions import node_ids_to_remove, nodes_to_trust
+from unit.simulation import member_endpoint
 from unit.simulation.ccf_model import (
     OPEN,
     OPENING,
@@ -179,7 +181,9 @@ class History:
         if known is not None and (pod.impostor or known != process.node_id):
             found = "12345678" if pod.impostor else process.node_id[:8]
             return NodeAnswers(impostor=True, problem=f"expected node {known[:8]}, found node {found}")
-        return self._not_yet(process) or self.ccf.answers(process)
+        answers = self._not_yet(process) or self.ccf.answers(process)
+        is_read = answers.network is not None and (record is None or record.platform is None)
+        return replace(answers, platform=pod.platform) if is_read else answers
 
     def _not_yet(self, process: Process) -> NodeAnswers | None:
         """What is heard of a node that takes its time (`controller.observe.node_poller`); None: it answers."""
@@ -230,6 +234,9 @@ class History:
             self.must.check_written(self)
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
             left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
+            is_refused = any(isinstance(one.effect, fx.SetGovernanceLabel) for one in self.refusals.standing)
+            if not (left_behind or is_refused or self.deleting or self.status.outdated is not None):
+                member_endpoint.check_up_to_date(self)
             if self.leaves_late:
                 self.do_late()
             self.late += left_behind
@@ -308,6 +315,10 @@ class History:
                 record = status.node(node)
                 assert record is not None, "a volume is scrubbed beside a node on record"
                 self.cluster.scrub(names.scrubber(node), record.volume, self.now)
+            case fx.CheckWrites(node, tx_id):
+                record = status.node(node)
+                assert record is not None, "only the writes of a recorded node are checked"
+                self.cluster.check_writes(record, tx_id, self.now)
             case fx.CompareLedger(node):
                 record = status.node(node)
                 assert record is not None, "a ledger is compared beside a node on record"
@@ -318,7 +329,13 @@ class History:
             case fx.CreateNode(node):
                 record = status.node(node)
                 image = record.image if record is not None and record.image is not None else self.spec.image
+                is_new = node not in self.cluster.pods
                 self.cluster.create_node(node, status, self.now, image, is_late=status is not self.status)
+                pod = self.cluster.pods.get(node) if is_new else None
+                if pod and (planned := spec_of_node(self.spec, INPUTS, pod.record, status.current_revision)):
+                    pod.runtime_class = planned.pods.runtime_class_name
+            case fx.UngatePod(name, uid):
+                self.cluster.ungate(name, uid)
             case fx.DeletePod(name, uid, _):
                 self.must.rule_2_nothing_needed_is_ended(self, name, uid, status)
                 self.must.record_end_by_operator(self, name, uid, status)
@@ -332,6 +349,11 @@ class History:
                 self.cluster.hold_pod(name, uid)
             case fx.LabelPod(name, uid, changes):
                 self.cluster.label(name, uid, changes)
+            case fx.SetGovernanceLabel(name, uid, key):
+                if key in (None, service_for_members(self.status)):  # The executor rereads the status before it adds.
+                    self.cluster.label(name, uid, ((labels.GOVERNANCE, "true" if key else None),))
+            case fx.AnnotatePod(name, uid, changes):
+                self.cluster.annotate_pod(name, uid, changes)
             case fx.DeleteRetiredNode(_, node_id):
                 if self.cut_off_since is None:
                     self.ccf.rows_gone.add(node_id)
@@ -549,6 +571,9 @@ class History:
             self.reconcile()
             if self.gone:
                 break
+            if any(map(self.cluster.would_take_along, self.cluster.scanners)):
+                self.keep_as_told()
+                self.pass_time(1)
         else:
             raise Violation("a deleted network does not go")
         old, self.cluster.network_uid = self.cluster.network_uid, f"{len(self.tokens):05}{self.cluster.network_uid[5:]}"
@@ -743,7 +768,7 @@ class History:
 
     def _may_be_reported(self, name: str) -> bool:
         """Whether the end of a node may yet be seen: its pod is there, and its kubelet has not given it up for good."""
-        pod = self.cluster.pods.get(name)
+        pod = self.cluster.pods.get(name) or self.cluster.pods.get(names.staging_pod(name))
         return pod is not None and not (pod.rejected is not None and pod.deleting and pod.seen.terminated is None)
 
     def is_whole(self) -> bool:
@@ -830,6 +855,12 @@ def _as_persisted(status: NetworkStatus) -> NetworkStatus:
     return NetworkStatus.model_validate(json.loads(status.model_dump_json(by_alias=True)))
 
 
-_APPLIED = fx.ApplyNetworkPolicy | fx.ApplyTrustedBudget | fx.ApplyRecoveryBudget | fx.RemoveRecoveryBudget
+_APPLIED = (
+    fx.ApplyGovernanceService
+    | fx.ApplyNetworkPolicy
+    | fx.ApplyTrustedBudget
+    | fx.ApplyRecoveryBudget
+    | fx.RemoveRecoveryBudget
+)
 
 __all__ = ["History", "Violation", "digest"]

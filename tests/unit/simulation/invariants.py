@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, CandidateResult, Winner
-from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
+from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReason, TerminationEvidence
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
@@ -21,6 +21,7 @@ from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, may_have_run
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.txid import TxID
+from unit.simulation import member_endpoint
 from unit.simulation.ccf_model import (
     OPEN,
     WAITING,
@@ -69,6 +70,9 @@ class Invariants:
         self._forgone: set[str] = set()
         """Keys of services that a person has had recovered although something might be missing then."""
 
+        self._requested: set[str] = set()
+        """The keys of the services that members were ever asked to act on."""
+        self._stopped_while_staging: set[str] = set()
         self._caught_up: set[str] = set()
         """CCF ids of nodes that once had all that their service had committed."""
         self._changes: set[str] = set()
@@ -79,6 +83,7 @@ class Invariants:
     def forget_status(self, instead: NetworkStatus | None = None) -> None:
         """The status is gone, with the attempt that was in it; `instead`: another takes its place."""
         self._winners.clear()
+        self._stopped_while_staging.clear()
         self._nodes = {record.name: record for record in instead.nodes} if instead is not None else {}
         self._attempt = None
         if instead is not None and instead.attempt is not None and instead.attempt.winner is not None:
@@ -103,6 +108,8 @@ class Invariants:
         self.rule_16_no_claim_goes_by_the_operator(history)
         self.rule_22_those_who_stay_are_a_quorum(history)
         self.rule_22_the_operator_takes_no_majority_away(history)
+        self.rule_30_a_node_that_was_stopped_while_staging_never_runs(history)
+        self.rule_31_members_reach_one_service(history)
 
     def check_written(self, history: History) -> None:
         """Whenever the operator has written the status, before it does anything."""
@@ -122,8 +129,13 @@ class Invariants:
         self.rules_13_15_a_living_network_is_waited_for(history)
         self.rules_14_17_lineages_are_of_open_services_and_whole(history)
         self.rule_18_a_node_is_who_it_was(history)
+        self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
+        self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
         self._attempt = history.status.attempt
         self._nodes = {record.name: record for record in history.status.nodes}
+
+    def rule_31_members_reach_one_service(self, history: History) -> None:
+        member_endpoint.check_one_service(history, self._requested)
 
     def rule_22_those_who_stay_are_a_quorum(self, history: History) -> None:
         """Of each change of an open service's nodes by which one that lives makes way for another."""
@@ -508,6 +520,34 @@ class Invariants:
             before = self._nodes.get(record.name)
             if before is not None and before.node_id is not None and record.node_id is None:
                 raise Violation(f"it is forgotten who {record.name} is")
+
+    # Staging pods
+
+    def rule_30_a_node_that_was_stopped_while_staging_never_runs(self, history: History) -> None:
+        if history.cluster.forgetful:
+            return  # A restored status can show a running node as staging.
+        for record in history.status.nodes:
+            if record.staging is not None and not record.has_own_pod and (record.stop or record.ended):
+                self._stopped_while_staging.add(record.name)
+            elif record.stop is None and record.ended is None:
+                self._stopped_while_staging.discard(record.name)
+        if started := self._stopped_while_staging & history.ccf.processes.keys():
+            raise Violation(f"{started} started CCF after being stopped")
+
+    def rule_30_a_terminated_node_has_no_running_staging_pod(self, history: History) -> None:
+        for pod in history.cluster.pods.values():
+            record, before = history.status.node(pod.record.name), self._nodes.get(pod.record.name)
+            is_new = record is not None and record.ended is not None and before is not None and before.ended is None
+            machine = history.cluster.machines.get(pod.machine or "")
+            is_running = pod.is_staging and pod.stuck is PodState.STAGING and not pod.terminal and not pod.rejected
+            if (
+                is_new
+                and is_running
+                and machine is not None
+                and not machine.given_up
+                and machine.uid == machine.first_uid
+            ):
+                raise Violation(f"{pod.record.name} is recorded as terminated while its staging pod runs")
 
 
 def rules_checked() -> set[int]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from ccf_operator.api.node_status import Command, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, NodePlatform, NodeRecord, PodState
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.contract.scrub_report import ScrubReport, dump_report
@@ -18,10 +18,13 @@ from ccf_operator.domain.observation import (
     PersistentVolumeView,
     PodView,
     Terminated,
+    staged_with,
 )
 from ccf_operator.domain.rollout.revisions import revision_of
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.domain.staging_pods import needs_staging_pod
 from ccf_operator.model import labels, names
+from ccf_operator.model.txid import TxID
 from unit.simulation.ccf_model import (
     Ccf,
     Generation,
@@ -46,6 +49,8 @@ PULLED = frozenset({*IMAGES, CRASHING_IMAGE})
 """All that can be pulled."""
 STORAGE_CLASSES = ("standard", "fast")
 """Those that exist, the default first."""
+COPYING_RUNTIME = "kata-without-shared-fs"
+"""A RuntimeClass that gives a pod a copy of its volume, so that the node's writes never reach the volume."""
 FIRST_UID = "0f1e2d3c-0000-0000-0000-000000000000"
 
 
@@ -101,6 +106,7 @@ class Pod:
     """How many recoveries the service that is recovered has come through."""
     labels: dict[str, str]
     created_at: datetime
+    annotations: dict[str, str] = field(default_factory=dict)
     machine: str | None = None
     finalizer: bool = True
     deleting: bool = False
@@ -112,6 +118,8 @@ class Pod:
     impostor: bool = False
     """Somebody else answers at its address."""
     image: str = ""
+    platform: NodePlatform | None = NodePlatform.VIRTUAL
+    runtime_class: str | None = None
     stuck: PodState | None = None
     """It comes no further than this."""
     out_of_memory: bool = False
@@ -126,10 +134,17 @@ class Pod:
     """When such a kubelet ends what runs and reports the end after all: `now`, when `deleted`, or `never`."""
     seen: ContainerView = field(default_factory=ContainerView)
     """What the kubelet has reported of the container `ccf`."""
+    is_staging: bool = False
+    """Whether this is a staging pod, which runs only `stage`."""
+    is_gated: bool = False
+
+    @property
+    def follows_staging_pod(self) -> bool:
+        return self.record.staging is not None and not self.is_staging
 
     @property
     def name(self) -> str:
-        return self.record.name
+        return names.staging_pod(self.record.name) if self.is_staging else self.record.name
 
     @property
     def volume(self) -> str:
@@ -138,7 +153,19 @@ class Pod:
     @property
     def terminal(self) -> bool:
         over = self.rejected is not None and self.process is not None and not self.process.alive
-        return self.seen.terminated is not None or self.stage_code not in (None, 0) or self.never_was or over
+        has_exited = self.stage_code is not None if self.is_staging else self.stage_code not in (None, 0)
+        return self.seen.terminated is not None or has_exited or self.never_was or over
+
+
+@dataclass
+class Staged:
+    """What `stage` has left in a generation for CCF to start from."""
+
+    ledger: Log = field(default_factory=list)
+    is_partial: bool = False
+    snapshot: int | None = None
+    aborts: bool = False
+    has_pid_file: bool = False
 
 
 @dataclass
@@ -149,6 +176,7 @@ class Claim:
     generations: dict[int, Generation] = field(default_factory=dict)
     claimed: dict[int, str] = field(default_factory=dict)
     """Which node has claimed which generation."""
+    staged: dict[int, Staged] = field(default_factory=dict)
     lineages: dict[int, list[int]] = field(default_factory=dict)
     """Of which ancestors a generation is the rest."""
     recoveries: dict[int, int] = field(default_factory=dict)
@@ -187,6 +215,8 @@ class Scanner:
     role: labels.Role = labels.Role.SCANNER
     done_at: datetime | None = None
     exit_code: int = 0
+    looks_for: tuple[int, TxID] | None = None
+    """The generation and the transaction of a write check."""
 
 
 class Kubernetes:
@@ -219,8 +249,12 @@ class Kubernetes:
         """Whether candidates leave the beginning of their ledgers to comparers, if they may; CCF does not read it."""
         self.sticks: list[PodState] = []
         """Where the next pods get stuck, one each."""
+        self.stuck_after_staging: set[str] = set()
+        """The nodes whose own pod gets stuck after their staging pod has succeeded."""
         self.spoiled = dict[str, str]()
         """By image, the one that new pods fare as with."""
+        self.platform: NodePlatform | None = NodePlatform.VIRTUAL
+        """The platform that new nodes report. With None, their reports cannot be read."""
         self.uids = 0
         self.network_uid = FIRST_UID
         self.identity: IdentityView | None = None
@@ -256,17 +290,23 @@ class Kubernetes:
         if volume in self.claims and name not in self.scanners:
             self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now, role=labels.Role.SCRUBBER)
 
+    def check_writes(self, record: NodeRecord, tx_id: TxID, now: datetime) -> None:
+        name = names.write_checker(record.name)
+        self.scrub(name, record.volume, now)
+        if name in self.scanners:
+            self.scanners[name].looks_for = record.generation, tx_id
+
     def compare(self, name: str, volume: str, now: datetime) -> None:
         if volume in self.claims and name not in self.scanners:
             self.scanners[name] = Scanner(self._uid(), volume, self.network_uid, now, role=labels.Role.COMPARER)
 
     def create_node(self, name: str, status: NetworkStatus, now: datetime, image: str, *, is_late: bool) -> None:
-        if name in self.pods:
-            self.config_maps.add(name)
-            return
         record = status.node(name)
         assert record is not None, "a node is created only when it is on record"
         self.config_maps.add(name)
+        is_staging = needs_staging_pod(record)
+        if (names.staging_pod(name) if is_staging else name) in self.pods:
+            return
         lineage, possibly_opened, recoveries = list[int](), list[int](), status.service.recovery_count
         if record.command is Command.RECOVER:
             assert status.attempt is not None
@@ -282,9 +322,25 @@ class Kubernetes:
         made = Pod(
             record, self._uid(), self.network_uid, lineage, possibly_opened, recoveries, marks, now, is_late=is_late
         )
-        made.image = self.spoiled.get(image, image)
-        made.stuck = self.sticks.pop(0) if self.sticks else None if made.image in PULLED else PodState.PULLING
-        self.pods[name] = made
+        made.is_staging, made.image = is_staging, IMAGE if is_staging else self.spoiled.get(image, image)
+        made.is_gated, made.stuck = made.follows_staging_pod, self._where_stuck(made)
+        made.platform = self.platform
+        self.pods[made.name] = made
+
+    def _where_stuck(self, pod: Pod) -> PodState | None:
+        if pod.follows_staging_pod and pod.name in self.stuck_after_staging:
+            return PodState.STAGED
+        if not self.sticks or pod.follows_staging_pod:
+            return None if pod.image in PULLED else PodState.PULLING
+        state = self.sticks.pop(0)
+        if pod.is_staging and state is PodState.STAGED:
+            self.stuck_after_staging.add(pod.record.name)
+            return None
+        return state
+
+    def ungate(self, name: str, uid: str) -> None:
+        if (pod := self.pods.get(name)) is not None and pod.uid == uid:
+            pod.is_gated = False
 
     def would_take_along(self, name: str) -> bool:
         """Whether a volume would be gone with this pod, be it a node's or one that reads."""
@@ -330,6 +386,10 @@ class Kubernetes:
             else:
                 pod.labels[key] = value
 
+    def annotate_pod(self, name: str, uid: str, changes: tuple[tuple[str, str | None], ...]) -> None:
+        if (pod := self.pods.get(name)) is not None and pod.uid == uid:
+            pod.annotations = {key: value for key, value in (pod.annotations | dict(changes)).items() if value}
+
     def _uid(self) -> str:
         self.uids += 1
         return f"uid-{self.uids}"
@@ -344,7 +404,8 @@ class Kubernetes:
 
     def tick(self, now: datetime) -> None:
         for pod in list(self.pods.values()):
-            self._schedule(pod)
+            if not pod.is_gated:
+                self._schedule(pod)
         self.probes.tick(now)
         self._end_orphans()
         self._protect_claims()
@@ -361,7 +422,12 @@ class Kubernetes:
             if claim is None or machine is None or not machine.works or not machine.exists or machine.tainted:
                 continue
             scanner.done_at = scanner.done_at or now
-            if scanner.role is labels.Role.SCRUBBER:
+            if scanner.looks_for is not None:
+                generation, tx_id = scanner.looks_for
+                disk = claim.generations.get(generation, Generation(0))
+                is_found = disk.base < tx_id.seqno <= disk.base + len(disk.entries)
+                scanner.found, scanner.exit_code = "", 0 if is_found else 4
+            elif scanner.role is labels.Role.SCRUBBER:
                 scanner.found = dump_report(ScrubReport(True, None, None, 0, None, 1, int(not claim.full), 1))
             elif scanner.role is labels.Role.COMPARER:
                 scanner.found, scanner.exit_code = ("", 0) if claim.damage is None else ("a file has changed", 1)
@@ -455,12 +521,18 @@ class Kubernetes:
             if pod.stuck is not None:
                 pod.never_was = pod.never_was or pod.deleting
                 return
+            if pod.deleting and pod.follows_staging_pod:
+                pod.never_was = True
+                return
             if pod.deleting:
                 pod.stage_code = 137
                 return
-            if pod.volume not in self.claims or pod.name not in self.config_maps:
+            if pod.volume not in self.claims or pod.record.name not in self.config_maps:
                 return  # its kubelet waits for what it is to mount
-            self._start(pod)
+            if not pod.follows_staging_pod:
+                self._stage(pod)
+            if not pod.is_staging and pod.stage_code in (None, 0):
+                self._start_ccf(pod)
         if pod.process is not None and pod.process.alive and pod.deleting:
             self._end(pod.process)
             pod.seen = ContainerView(started_at=now, terminated=Terminated(0, "Completed"))
@@ -479,14 +551,14 @@ class Kubernetes:
             if pod.reports != "never":
                 pod.seen = ContainerView(terminated=Terminated(137, "Error" if ran else "ContainerStatusUnknown"))
 
-    def _start(self, pod: Pod) -> None:
-        """What `stage` does, and what CCF does after it."""
+    def _stage(self, pod: Pod) -> None:
+        """What `stage` does."""
         claim, generation = self.claims[pod.volume], pod.record.generation
         pod.out_of_memory = self.too_little_for is not None and pod.record.command is Command.RECOVER
         if pod.out_of_memory and self.too_little_for == STAGE:
             pod.stage_code = 137
             return
-        if claim.claimed.get(generation) == pod.name and pod.is_late:
+        if claim.claimed.get(generation) == pod.record.name and pod.is_late:
             pod.stage_code = 3  # `stage` refuses a generation that has its manifest
             return
         if generation in claim.claimed:
@@ -505,22 +577,43 @@ class Kubernetes:
                 ),
             )
             return
-        claim.claimed[generation], claim.lineages[generation] = pod.name, pod.lineage
+        claim.claimed[generation], claim.lineages[generation] = pod.record.name, pod.lineage
         claim.recoveries[generation] = pod.recoveries
         if self.snapshot is not None and pod.record.history is not None and pod.record.history.required:
             pod.stage_code = 10
             pod.stage_message = json.dumps({"version": 1, "outcome": "NoSnapshot", "error": "none can be had"})
             return
-        running = [p for p in self._writers(pod.volume) if not _is_late(pod, p)]
-        disk = claim.generations.setdefault(generation, Generation(0))
+        claim.generations.setdefault(generation, Generation(0))
         if pod.record.command is Command.RECOVER:
-            if running:
-                raise Violation(f"candidate {pod.name} starts on {pod.volume} while {running[0].name} writes to it")
-            self._recover(pod, claim, disk)
+            self._require_no_writer(pod)
+            self._survey(pod, claim)
+        else:
+            pod.stage_code, claim.staged[generation] = 0, Staged()
+
+    def _require_no_writer(self, pod: Pod) -> None:
+        if running := [p for p in self._writers(pod.volume) if not _is_late(pod, p)]:
+            raise Violation(f"candidate {pod.name} starts on {pod.volume} while {running[0].name} writes to it")
+
+    def _start_ccf(self, pod: Pod) -> None:
+        claim, generation = self.claims[pod.volume], pod.record.generation
+        if (staged := claim.staged.get(generation)) is None:
+            raise Violation(f"{pod.name} starts on generation {generation} of {pod.volume}, which was not staged")
+        pod.stage_code, disk = 0, claim.generations[generation]
+        if pod.runtime_class == COPYING_RUNTIME:
+            disk = Generation(0)
+        if staged.has_pid_file:
+            if not self.forgetful:
+                raise Violation(f"{pod.name} starts a second time on generation {generation} of {pod.volume}")
+            pod.seen = ContainerView(terminated=Terminated(103, "Error"))
+            return
+        staged.has_pid_file = True
+        if pod.record.command is Command.RECOVER:
+            self._require_no_writer(pod)
+            self._recover(pod, staged, disk)
+            pod.out_of_memory = self.too_little_for is not None
             if pod.out_of_memory and pod.process is not None:
                 self._end(pod.process)
         else:
-            pod.stage_code = 0
             pod.process = (
                 self.ccf.start(pod.name, disk)
                 if pod.record.command is Command.START
@@ -552,7 +645,7 @@ class Kubernetes:
             if pod.volume == volume and pod.process is not None and pod.process.alive:
                 yield pod
 
-    def _recover(self, pod: Pod, claim: Claim, disk: Generation) -> None:
+    def _survey(self, pod: Pod, claim: Claim) -> None:
         if any(number not in claim.generations for number in pod.lineage):
             pod.stage_code = 4
             return
@@ -567,13 +660,16 @@ class Kubernetes:
         found = {**_survey(whole, len(log)), **_later_services(claim, pod), "uncomparedBytes": int(uncompared)}
         snapshot = self.snapshot if planned is not None and planned.least_snapshot is not None else None
         pod.stage_code, pod.stage_message = 0, json.dumps({"version": 1, "survey": found, "snapshot": snapshot})
-        if not whole:
-            pod.process = self.ccf.recover(pod.name, log[:1], disk)
+        claim.staged[pod.record.generation] = Staged(whole or log[:1], is_partial, snapshot, aborts=not whole)
+
+    def _recover(self, pod: Pod, staged: Staged, disk: Generation) -> None:
+        if staged.aborts:
+            pod.process = self.ccf.recover(pod.name, staged.ledger, disk)
             self._end(pod.process)
             return
-        disk.base = len(whole)
-        pod.process = self.ccf.recover(pod.name, whole, disk)
-        pod.process.partial, pod.process.startup_seqno = is_partial, snapshot or 0
+        disk.base = len(staged.ledger)
+        pod.process = self.ccf.recover(pod.name, staged.ledger, disk)
+        pod.process.partial, pod.process.startup_seqno = staged.is_partial, staged.snapshot or 0
 
     def _end(self, process: Process) -> None:
         process.alive = process.leads = False
@@ -582,9 +678,9 @@ class Kubernetes:
         """What belonged to a network that is gone goes, as far as no finalizer holds it."""
         self.config_maps.clear()
         self.identity = None
-        for pod in list(self.pods.values()):
+        for name, pod in [*self.pods.items(), *self.scanners.items(), *self.probes.pods.items()]:
             if pod.owner_uid == owner_uid:
-                self.delete_pod(pod.name, pod.uid)
+                self.delete_pod(name, pod.uid)
 
     # What fate does
 
@@ -680,7 +776,7 @@ class Kubernetes:
         return [*pods, *processes, *scanners, *((name, *c.annotations.values()) for name, c in self.claims.items())]
 
     def pod_views(self) -> dict[str, PodView]:
-        nodes = {pod.name: self._view(pod) for pod in self.pods.values()}
+        nodes = {pod.name: _without_init_container(pod, self._view(pod)) for pod in self.pods.values()}
         readers = {name: _scanner_view(name, pod) for name, pod in self.scanners.items()}
         return nodes | readers | self.probes.views()
 
@@ -707,9 +803,12 @@ class Kubernetes:
             revision=revision_of(pod.record),
             join_target=pod.record.join_target,
             join_port=pod.record.join_port,
+            safe_to_evict=pod.annotations.get(labels.SAFE_TO_EVICT),
+            manages_safe_to_evict=labels.MANAGES_SAFE_TO_EVICT in pod.annotations,
             reason=pod.rejected or "",
             claim=pod.volume,
             generation=pod.record.generation,
+            runtime_class=pod.runtime_class,
         )
 
     def claim_views(self) -> dict[str, ClaimView]:
@@ -750,6 +849,22 @@ class Kubernetes:
             for m in self.machines.values()
             if m.exists
         }
+
+
+def _without_init_container(pod: Pod, view: PodView) -> PodView:
+    """Adjust the view of a staging pod, or of the pod that follows it. Other views are returned unchanged."""
+    if pod.is_staging:
+        phase = "Succeeded" if pod.stage_code == 0 else view.phase
+        return replace(view, is_staging=True, phase=phase, ccf=ContainerView(), generation=None, join_port=None)
+    if pod.record.staging is None:
+        return view
+    return replace(
+        view,
+        stage=staged_with(pod.record.staging.report or ""),
+        follows_staging_pod=True,
+        is_gated=pod.is_gated,
+        unschedulable=None if pod.is_gated else view.unschedulable,
+    )
 
 
 def _is_late(pod: Pod, other: Pod) -> bool:

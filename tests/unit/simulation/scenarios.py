@@ -18,6 +18,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.contract.layout import CCF, STAGE
 from ccf_operator.domain import effects as fx
 from ccf_operator.model import labels
+from unit.simulation import staging
 from unit.simulation.ccf_model import Entry, Generation, Process
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
@@ -27,7 +28,7 @@ Scenario = Callable[[], list[str] | None]
 
 
 @cache
-def _opened(nodes: int, trusted: bool) -> History:
+def _opened(nodes: int, trusted: bool, _with_staging_pods: bool) -> History:
     history = History(nodes, recovery={"trustMachineDisks": trusted})
     history.settle()
     history.open()
@@ -38,7 +39,7 @@ def _opened(nodes: int, trusted: bool) -> History:
 
 def opened(nodes: int = 3, *, trusted: bool = False) -> History:
     """A network that runs, with a few committed transactions."""
-    history = copy.deepcopy(_opened(nodes, trusted))
+    history = copy.deepcopy(_opened(nodes, trusted, staging.is_enabled()))
     for _ in range(3):
         history.write()
     return history
@@ -1251,7 +1252,7 @@ def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
         history.reconcile()
         history.pass_time(10)
     assert history.status.reason == Reason.NOTHING_RECOVERED
-    assert pod.name in history.status.message
+    assert pod.record.name in history.status.message
     told = [history.status.message]
     assert "node.kubernetes.io/out-of-service" in history.status.next_step
     ends_whole(history)

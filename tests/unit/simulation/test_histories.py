@@ -34,6 +34,9 @@ from unit.simulation.search import SEARCH
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
+_LAST_PVC_GOES = ("delete claim", ("reject", 0, 2), "torn pass", "take finalizer", "pass")
+"""The PVC of a one-node network disappears with its pod. The PersistentVolume is retained."""
+
 
 @SEARCH
 @example(sequence=event_sequence("torn pass", "write", "pass", "freeze", *["pass"] * 4, ("reject", 0, 6)), nodes=1)
@@ -148,6 +151,23 @@ def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event],
         "take finalizer",
     ),
     nodes=3,
+)
+@example(sequence=event_sequence(*["pass"] * 6, ("edited status", 0, 2), *_LAST_PVC_GOES), nodes=1)
+@example(sequence=event_sequence(*["pass"] * 6, ("old status", 1, 0), *_LAST_PVC_GOES), nodes=1)
+@example(sequence=event_sequence(*["pass"] * 6, ("edited status", 0, 2), "delete claim"), nodes=1)
+@example(
+    sequence=event_sequence(*["pass"] * 6, ("old status", 1, 0), ("edited status", 0, 1), *_LAST_PVC_GOES), nodes=1
+)
+@example(
+    sequence=event_sequence(
+        *[("reject", 20, 3), ("passes", 19, 5), ("relabel", 28, 2), ("lie", 9, 4), ("take finalizer", 12, 2)],
+        *[("relabel", 24, 4), ("decide late", 3, 5), ("replace", 28, 2), ("drain", 30, 6), ("start", 16, 0)],
+        *[("pause", 15, 0), ("late vote", 29, 4), ("delete claim", 18, 4), ("trust", 1, 5), ("shares", 12, 6)],
+        *[("lag", 16, 2), ("relabel", 29, 3), ("replace", 31, 3), ("replace", 19, 5), ("abort", 2, 1)],
+        *[("power", 1, 5), ("image", 0, 7), ("lag", 0, 3), ("edited status", 2, 2), ("pause", 24, 7)],
+        *[("accept", 12, 3), ("late answers", 5, 6), ("cut", 13, 0), ("pause", 17, 1), ("freeze", 23, 2)],
+    ),
+    nodes=1,
 )
 @given(sequence=events(*HAPPENS), nodes=st.sampled_from([1, 3, 3]))
 def test_what_a_person_decides_is_done_once_and_no_more_is_lost_than_was_told(

@@ -839,6 +839,17 @@ MUTATIONS = (
     ),
     Mutation(
         8,
+        "the write cache of a pod's own VM is assumed to survive",
+        "domain.recovery.data_loss.assessment.had_own_vm",
+        _no,
+        UnitTest(
+            "domain.recovery.test_own_vms",
+            "test_recovery_requires_approval_unless_enough_nodes_had_no_vm",
+            {"with_vm": 3, "trust": True, "required": True},
+        ),
+    ),
+    Mutation(
+        8,
         "forks are not told",
         "domain.recovery.ranking.find_forks",
         lambda _: [],
@@ -1525,6 +1536,90 @@ MUTATIONS = (
             "test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_approval",
         ),
     ),
+    Mutation(
+        29,
+        "a new node is placed without regard to zones",
+        "domain.placement.arrivals.place_joiner",
+        lambda _context, _arrival, volumes: (next(iter(volumes), None), None),
+        UnitTest(
+            "simulation.test_placement", "test_a_rollout_that_begins_in_one_zone_ends_spread", {"spread": "Preferred"}
+        ),
+    ),
+    Mutation(
+        29,
+        "a rollout removes the oldest node, wherever the new one runs",
+        "domain.placement.departures.best_to_replace",
+        lambda _context, _trusted, outgoing: outgoing.candidates,
+        UnitTest(
+            "simulation.test_placement",
+            "test_a_rollout_with_one_spare_host_ends_spread",
+            {"spread": "Preferred", "nodes": 3, "zones": "abcc", "expected": [1, 1, 1]},
+        ),
+    ),
+    Mutation(
+        30,
+        "the node's pod is created before the staging report is recorded",
+        "domain.staging_pods.awaits_own_pod",
+        lambda _record, pod: pod is not None and pod.is_staging,
+        UnitTest("simulation.test_staging_pods", "test_each_step_is_recorded_before_the_next_one_takes_effect"),
+    ),
+    Mutation(
+        30,
+        "a node that was stopped while staging gets its pod",
+        "domain.staging_pods.awaits_own_pod",
+        lambda _record, pod: pod is not None and pod.has_finished_staging,
+        UnitTest("simulation.test_staging_pods", "test_a_node_that_is_stopped_while_staging_never_starts"),
+    ),
+    Mutation(
+        30,
+        "the exit of a second CCF process proves that the first one exited",
+        "domain.staging_pods.was_started_twice",
+        lambda _pod: False,
+        UnitTest(
+            "simulation.test_staging_pods",
+            "test_a_second_start_on_a_generation_does_not_prove_that_the_first_process_exited",
+        ),
+    ),
+    Mutation(
+        30,
+        "a node counts as terminated while its staging pod runs",
+        "domain.nodes.records.has_unfinished_staging_pod",
+        lambda *_: False,
+        UnitTest("simulation.test_staging_pods", "test_a_node_is_not_terminated_while_a_second_staging_pod_runs"),
+    ),
+    Mutation(
+        30,
+        "a candidate starts from a ledger that was staged alongside a writer",
+        "domain.nodes.records.candidates_staged_too_early",
+        lambda _context: [],
+        UnitTest(
+            "simulation.test_staging_pods",
+            "test_a_candidate_is_staged_again_if_an_earlier_node_turns_out_to_be_running",
+        ),
+    ),
+    Mutation(
+        30,
+        "no pod holds the PVC between staging and the start of CCF",
+        "domain.staging_pods.still_protects_claim",
+        lambda *_: False,
+        UnitTest(
+            "simulation.test_staging_pods", "test_the_staging_pod_keeps_a_deleted_pvc_until_the_nodes_pod_is_scheduled"
+        ),
+    ),
+    Mutation(
+        31,
+        "members reach the winner before they are asked",
+        "domain.governance.endpoint.service_for_members",
+        lambda status: (getattr(status.attempt, "winner", None) or status.service).public_key,
+        scenarios.a_majority_is_killed,
+    ),
+    Mutation(
+        31,
+        "the label is added before the old nodes have lost it",
+        "domain.governance.endpoint.has_other_pods",
+        lambda *_: False,
+        UnitTest("simulation.test_member_endpoint", "test_the_label_is_not_added_before_the_old_nodes_have_lost_it"),
+    ),
 )
 
 
@@ -1539,8 +1634,8 @@ def test_every_rule_is_broken_at_least_once_and_checked() -> None:
 def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
     """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
     somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long; 28 has its
-    own histories, with faulty endpoints."""
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28} == RULES
+    own histories, with faulty endpoints, and 29 has its own, with zones."""
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29} == RULES
 
 
 def test_there_is_no_way_to_delete_a_volume() -> None:

@@ -168,7 +168,8 @@ def trusted_budget_inputs(status: NetworkStatus) -> object:
     attempt = status.attempt
     recovering = attempt.network if attempt is not None else None
     winner = attempt.winner.node if attempt is not None and attempt.winner is not None else None
-    return winner, *(found.nodes if found is not None else None for found in (status.configuration, recovering))
+    configurations = (status.configuration, recovering)
+    return winner, *((found.nodes, found.pending) if found is not None else None for found in configurations)
 
 
 def recovery_budget_inputs(status: NetworkStatus) -> object:

@@ -12,6 +12,7 @@ import logging
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, assert_never
 
 from ccf_operator.api.decision import CCFRecoveryDecisionStatus
@@ -19,24 +20,28 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
-from ccf_operator.contract.volume_annotation import read_annotation
+from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.execute import effect_checks as checks
 from ccf_operator.controller.execute.owned_objects import OwnedObjects
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
+from ccf_operator.controller.helper_pod_creation import create_helper_pod
 from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.cluster.owner_references import known_network_uids
 from ccf_operator.domain.effects import Effect, NodeRequest, Order
+from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect, RequestFailure
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, is_recovering_adopted
 from ccf_operator.kube.errors import Conflict, KubeError, NameTaken, Unavailable, retry_after
 from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.parsing import volume_snapshot_view
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, logs, names, tracing
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render import helper_pods
+from ccf_operator.render.attested_pod import policy_copy
 from ccf_operator.render.backup_pods import restored_claim, restorer_pod
 from ccf_operator.render.claim import claim, recreated_claim
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
@@ -44,7 +49,7 @@ from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import NotRenderable, Platform, order
 from ccf_operator.render.service_identity import identity_config_map
-from ccf_operator.render.services import services
+from ccf_operator.render.services import governance_service, services
 from ccf_operator.render.volume_snapshot import volume_snapshot
 
 NO_RETRY_DELAY = 3600.0
@@ -130,8 +135,11 @@ class Executor:
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
         applied, removed = self.objects.is_cached_as_applied, self.objects.is_cached_as_removed
         match effect:
-            case fx.ApplyServices():
-                return all([await applied(manifest, cached) for manifest in services(network)])
+            case fx.ApplyServices(dns_suffixes):
+                manifests = services(network, dns_suffixes, observation.spec.services)
+                return all([await applied(manifest, cached) for manifest in manifests])
+            case fx.ApplyGovernanceService():
+                return await applied(governance_service(network, observation.spec.services), cached)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 return await (removed if self.platform.operator_pods is None else applied)(manifest, cached)
@@ -186,7 +194,8 @@ class Executor:
             )
             passing = is_event or isinstance(error, _TRANSIENT_ERRORS)
             self._refusals.record_answer(effect, error)
-            if not isinstance(error, NameTaken | checks.VolumeWouldBeDeleted):
+            is_in_names_taken = isinstance(error, NameTaken) and not isinstance(effect, fx.ApplyGovernanceService)
+            if not is_in_names_taken and not isinstance(error, checks.VolumeWouldBeDeleted):
                 self._refusals.refuse(
                     refusal(effect, error, observation, passing=passing),
                     dependencies(effect, observation),
@@ -206,6 +215,7 @@ class Executor:
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
         namespace, spec, image = network.namespace, observation.spec, self.platform.stage_image
         gateway, objects, owners = self.gateway, self.objects, known_network_uids(observation, status)
+        create_helper = partial(create_helper_pod, gateway, objects.create, pods=spec.pods)
         match effect:
             case fx.CreateClaim(volume):
                 return await objects.create(claim(spec, network, volume, _last_node_on(status, volume)))
@@ -222,33 +232,39 @@ class Executor:
             case fx.CreateVolumeSnapshot(name, volume, class_name):
                 return await objects.create(volume_snapshot(network, name, volume, class_name))
             case fx.ScanVolume(volume, claim_uid):
-                return await objects.create(helper_pods.scanner_pod(spec, network, image, volume, claim_uid))
+                return await create_helper(helper_pods.scanner_pod(spec, network, image, volume, claim_uid))
             case fx.ProbeImage():
-                return await objects.create(helper_pods.image_probe_pod(spec, network, effect))
+                return await create_helper(helper_pods.image_probe_pod(spec, network, effect))
             case fx.FillVolume(volume):
                 wanted, restorer = restored_claim(spec, network, volume), restorer_pod(spec, network, image, volume)
                 checks.check_restore_source(network, await gateway.get_claim(namespace, volume), wanted)
-                return await objects.create_all(wanted, restorer)
+                claim_outcome = await objects.create(wanted)
+                return await create_helper(restorer) or claim_outcome
             case fx.ShowVolume(volume, annotation):
                 return await self._label_restored_volume(observation, network, volume, annotation)
+            case fx.HideVolume(volume, uid):
+                return await self._unlabel_restored_volume(observation, volume, uid)
             case fx.SendHistory():
-                return await objects.create(self._history_sender(observation, network, status, effect))
+                return await create_helper(self._history_sender(observation, network, status, effect))
             case fx.BackfillVolume(node, name):
                 record = _record_of(status, node)
-                return await objects.create(
+                return await create_helper(
                     helper_pods.backfill_pod(spec, network, record.stage_image or image, record, name)
                 )
             case fx.CompareLedger(node):
                 record = _record_of(status, node)
-                return await objects.create(
-                    helper_pods.comparer_pod(spec, network, record.stage_image or image, record)
-                )
+                return await create_helper(helper_pods.comparer_pod(spec, network, record.stage_image or image, record))
             case fx.ScrubVolume():
-                return await objects.create(self._scrubber(observation, network, status, effect))
+                return await create_helper(self._scrubber(observation, network, status, effect))
+            case fx.CheckWrites(node, tx_id):
+                record = _record_of(status, node)
+                return await create_helper(helper_pods.write_checker_pod(spec, network, image, record, tx_id))
             case fx.ScrubSpareVolume(volume, generation):
-                return await objects.create(helper_pods.spare_scrubber_pod(spec, network, image, volume, generation))
+                return await create_helper(helper_pods.spare_scrubber_pod(spec, network, image, volume, generation))
             case fx.CreateNode(node):
                 return await self._create_node(observation, network, status, node)
+            case fx.UngatePod(pod, uid):
+                return str(await gateway.remove_scheduling_gate(namespace, pod, uid))
             case fx.DeletePod(pod, uid, grace_seconds):
                 return str(await gateway.delete_pod(namespace, pod, uid, grace_seconds))
             case fx.ReleasePod(pod, uid):
@@ -262,12 +278,21 @@ class Executor:
                 return str(await gateway.delete_config_map(namespace, name))
             case fx.LabelPod(pod, uid, changes):
                 return str(await gateway.patch_labels(namespace, pod, uid, dict(changes)))
+            case fx.SetGovernanceLabel(pod, uid, None):
+                return str(await gateway.patch_labels(namespace, pod, uid, {labels.GOVERNANCE: None}))
+            case fx.SetGovernanceLabel(pod, uid):
+                confirm = checks.status_unchanged(gateway, network, status, service_for_members)
+                return str(await gateway.patch_labels(namespace, pod, uid, {labels.GOVERNANCE: "true"}, confirm))
+            case fx.AnnotatePod(pod, uid, changes):
+                return str(await gateway.annotate_pod(namespace, pod, uid, dict(changes)))
             case fx.HoldPod(pod, uid):
                 return str(await gateway.add_pod_finalizer(namespace, pod, uid))
             case fx.SetOwnerReference(kind, name, uid):
                 return str(await gateway.take_over("v1", kind, name, uid, network, owners))
-            case fx.ApplyServices():
-                return await objects.apply_all(services(network), network, owners)
+            case fx.ApplyServices(dns_suffixes):
+                return await objects.apply_all(services(network, dns_suffixes, spec.services), network, owners)
+            case fx.ApplyGovernanceService():
+                return await objects.apply(governance_service(network, spec.services), network, owners, required=False)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 if self.platform.operator_pods is None:
@@ -320,9 +345,9 @@ class Executor:
         token = secrets.token_urlsafe()
         wanted = order(self.platform, network, observation.spec, status, observation.inputs, node, token)
         config_map, pod = node_objects(wanted)
-        if node in observation.pods:
-            await checks.check_config_digest(self.gateway, network.namespace, node, config_map)
-        return await self.objects.create_all(config_map, pod)
+        if (name := pod["metadata"]["name"]) in observation.pods:
+            await checks.check_config_digest(self.gateway, network.namespace, name, config_map)
+        return await self.objects.create_all(*filter(None, [policy_copy(wanted)]), config_map, pod)
 
     def _history_sender(
         self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.SendHistory
@@ -389,8 +414,22 @@ class Executor:
         checks.check_restore_source(network, existing, restored_claim(observation.spec, network, volume))
         if existing is None:
             return ""
+        wanted = observation.spec.restore
+        if known.backup is not None and wanted is not None and (source := wanted.source.volume_snapshot) is not None:
+            # The restorer pod sees only the content of the VolumeSnapshot.
+            snapshot = await self.gateway.get_volume_snapshot(network.namespace, source.name)
+            known.backup.name = source.name
+            known.backup.created_at = volume_snapshot_view(snapshot).taken_at if snapshot is not None else None
+            annotation = write_annotation(known)
         metadata = {"labels": {labels.NETWORK: network.name}, "annotations": {labels.VOLUME_ANNOTATION: annotation}}
         return str(await self.gateway.mark_claim(network.namespace, volume, existing["metadata"]["uid"], metadata))
+
+    async def _unlabel_restored_volume(self, observation: Observation, volume: str, uid: str) -> str:
+        metadata: dict[str, Any] = {"labels": {labels.NETWORK: None}, "annotations": {labels.VOLUME_ANNOTATION: None}}
+        # Require the observed version, because the PVC may hold the right backup by now.
+        if (observed := observation.claims.get(volume)) is not None and observed.version is not None:
+            metadata["resourceVersion"] = observed.version
+        return str(await self.gateway.mark_claim(observation.namespace, volume, uid, metadata))
 
     def _network_policy(
         self, observation: Observation, network: NetworkRef, peers_use_operator_interface: bool
@@ -400,6 +439,7 @@ class Executor:
             self.platform.operator_pods or OperatorPods("", {}),
             observation.spec.network_policy.clients,
             peers_use_operator_interface=peers_use_operator_interface,
+            members=observation.spec.network_policy.members,
         )
 
     async def _sign(

@@ -19,6 +19,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.kube.applied import is_as_applied, with_digest
 from ccf_operator.kube.errors import KubeError, NameTaken
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
+from ccf_operator.kube.ip_families import with_possible_families
 from ccf_operator.kube.ownership import may_be_taken_over, owner_uid
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels
@@ -95,7 +96,7 @@ class OwnedObjects:
         """
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         found = await cached.shown(key[0], manifest["metadata"]["namespace"], key[1])
-        if found is None or not is_as_applied(found, with_digest(manifest)):
+        if found is None or not is_as_applied(found, with_digest(with_possible_families(manifest, found))):
             return False
         self._applied[key] = _Applied(time.monotonic(), manifest, _content_digest(found, manifest))
         return True
@@ -174,11 +175,13 @@ class OwnedObjects:
         known_uids: frozenset[str],
         confirm: Confirm | None = None,
         instead_of: Callable[[Raw | None], None] = lambda _existing: None,
+        *,
+        required: bool = True,
     ) -> str:
         """Create or update an object. Return a word for the log, or an empty string if the manifest is unchanged.
 
         `confirm` and `instead_of` can prevent the write by raising an exception. `instead_of` receives the existing
-        object. Raises KubeError.
+        object. A name conflict counts toward `names_taken` only if the object is `required`. Raises KubeError.
         """
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         known = self._applied.get(key)
@@ -189,10 +192,9 @@ class OwnedObjects:
         shown = self._watched_during_write[key] = []
         try:
             found = await self.gateway.apply(manifest, network, confirm, known_uids, instead_of)
-        except NameTaken as error:
-            self._taken[error.kind, error.name] = manifest
-            raise
         except KubeError as error:
+            if required and isinstance(error, NameTaken):
+                self._taken[error.kind, error.name] = manifest
             error.about = _kind_and_name(manifest)
             raise
         finally:

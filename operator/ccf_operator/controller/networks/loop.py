@@ -21,8 +21,8 @@ from ccf_operator.controller.networks.loop_state import LoopState, Outcome, Stat
 from ccf_operator.controller.networks.reconcile import Reconciler, Result, Withheld
 from ccf_operator.controller.networks.reconcile_queue import ReconcileQueue, Urgency
 from ccf_operator.controller.networks.wake_event import WakeEvent
-from ccf_operator.controller.observe.spec_references import needed_config_maps
 from ccf_operator.domain.requeue import STEADY
+from ccf_operator.domain.spec_references import needed_config_maps
 from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError, NotServed, retry_after

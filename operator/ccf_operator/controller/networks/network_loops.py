@@ -20,6 +20,9 @@ from ccf_operator.model import labels
 LISTED_WITHIN = 60.0
 """Seconds to remember that a network has a pod that is not ready, if the watch has not delivered that network yet."""
 
+HOSTS_SETTLE_WITHIN = 2.0
+"""Seconds for which changes to Kubernetes nodes are collected before the networks are checked for their effect."""
+
 Build = Callable[[str, str, str], NetworkLoop]
 """Builds the loop of the network with this namespace, name and UID."""
 
@@ -32,6 +35,7 @@ class NetworkLoops:
     _loops: ObjectTasks[NetworkLoop] = field(default_factory=lambda: ObjectTasks("network"))
     _unhealthy: set[tuple[str, str]] = field(default_factory=set)
     """The networks that have a pod that is not ready, but no loop yet. At startup, pods can arrive before networks."""
+    _host_check: asyncio.TimerHandle | None = None
 
     def __len__(self) -> int:
         return len(self._loops)
@@ -80,6 +84,17 @@ class NetworkLoops:
             if loop.reconciler.observer.cluster_object_changed(kind, name):
                 loop.wake.set()
 
+    def hosts_changed(self) -> None:
+        """Soon wake the networks whose nodes can be placed differently because Kubernetes nodes have changed."""
+        if self._host_check is None:
+            self._host_check = asyncio.get_running_loop().call_later(HOSTS_SETTLE_WITHIN, self._wake_for_hosts)
+
+    def _wake_for_hosts(self) -> None:
+        self._host_check = None
+        for loop in self._loops:
+            if loop.reconciler.observer.has_other_placement_options():
+                loop.wake.set_routine()
+
     def wake_all(self) -> None:
         """Request a routine reconcile of every network."""
         for loop in self._loops:
@@ -87,6 +102,8 @@ class NetworkLoops:
 
     async def close(self) -> None:
         """Stop all loops."""
+        if self._host_check is not None:
+            self._host_check.cancel()
         await self._loops.close()
 
     def _new_loop(self, raw: Raw) -> NetworkLoop:

@@ -173,7 +173,8 @@ class Reconciler:
     def record_metrics(self, observation: Observation, status: NetworkStatus) -> None:
         """Update the network's metrics, and emit a trace for each recovery attempt that has just ended."""
         samples = measure(ReadOnlyContext(observation, status))
-        self.metrics.network_measured(self.uid, self.namespace, self.name, samples, status.service.first_key)
+        keys = status.service.first_key, status.service.public_key
+        self.metrics.network_measured(self.uid, self.namespace, self.name, samples, *keys)
         known = {past.number for past in observation.status.history}
         for past in status.history:
             if past.number not in known:

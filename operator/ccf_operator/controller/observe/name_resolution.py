@@ -1,7 +1,8 @@
 """Resolves the DNS names of nodes in the background, with the operator's own resolver.
 
-The lookups help to diagnose a joiner whose request has not reached the service. Only the names to which such joiners
-send their requests are resolved. If a joiner cannot resolve a name, the operator usually cannot resolve it either.
+The lookups help to diagnose a joiner whose request has not reached the service. If a joiner cannot resolve the name of
+its target, the operator usually cannot resolve it either. They also show when the record of a joiner with a DNS suffix
+has appeared.
 """
 
 from __future__ import annotations
@@ -18,7 +19,9 @@ from ccf_operator.domain.observation import NamesView, Resolution
 RESOLVE_SECONDS = 5.0
 """The timeout of a lookup. glibc waits five seconds for each DNS server."""
 KNOWN_SECONDS = 30.0
-"""How long a result is reused."""
+"""How long an address is reused."""
+RETRY_SECONDS = 3.0
+"""How soon a name that did not resolve is looked up again."""
 
 _CONFIGURATION = Path("/etc/resolv.conf")
 _SERVICES = "svc."
@@ -40,8 +43,9 @@ class NameResolver:
         return NamesView(found, self._search_domain()) if wanted else NamesView()
 
     async def _read(self, name: str, reading: Reading[Resolution]) -> bool:
-        reading.update(await _resolve(name))
-        reading.repeat_after(KNOWN_SECONDS)
+        result = await _resolve(name)
+        reading.update(result)
+        reading.repeat_after(KNOWN_SECONDS if result is Resolution.ADDRESS else RETRY_SECONDS)
         return True
 
     def _search_domain(self) -> str | None:

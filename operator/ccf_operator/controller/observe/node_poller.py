@@ -7,7 +7,7 @@ background, and the next reconcile uses its result.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, replace
 from typing import Protocol
 
@@ -45,6 +45,7 @@ class Ask(Protocol):
         expected_node_id: str | None,
         timeout: float = ASK_SECONDS,  # noqa: ASYNC109 — partial results are kept on timeout
         so_far: Callable[[NodeAnswers], None],
+        with_platform: bool = False,
     ) -> NodeAnswers:
         """Poll one node once. `so_far` receives the partial result after each response."""
         ...
@@ -74,10 +75,17 @@ class NodePoller:
         self._timed_out: set[Target] = set()
         """Nodes that did not answer within the full timeout, and have not answered since."""
         self._last_failure: dict[Target, ConnectionFailure | None] = {}
+        self._without_platform: set[Target] = set()
 
-    async def answers(self, nodes: Mapping[str, Target]) -> dict[str, NodeAnswers]:
-        """Return the answers by node name. A node that has not answered yet counts as not reached."""
+    async def answers(
+        self, nodes: Mapping[str, Target], without_platform: Container[str] = ()
+    ) -> dict[str, NodeAnswers]:
+        """Return the answers by node name. A node that has not answered yet counts as not reached.
+
+        Only the nodes named in `without_platform` are asked for their attestation reports.
+        """
         wanted = set(nodes.values())
+        self._without_platform = {node for name, node in nodes.items() if name in without_platform}
         self._forget_all_but(wanted)
         if not self._has_polled:
             # These nodes answered the previous operator process. A new process is busy, so a short wait would make them
@@ -97,6 +105,7 @@ class NodePoller:
             expected_node_id=node.node_id,
             timeout=NODE_POLL_TIMEOUT,
             so_far=reading.update,
+            with_platform=node in self._without_platform,
         )
         reading.update(answers)
         self._last_failure[node] = answers.silence

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
@@ -14,6 +15,7 @@ from datetime import UTC, datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
@@ -27,9 +29,9 @@ from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
 from ccf_operator.controller.observe.node_poller import Ask, NodePoller, Target
+from ccf_operator.controller.observe.policy_reader import read_policies
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
-from ccf_operator.controller.observe.spec_references import config_map_data, needed_config_maps, resolve
 from ccf_operator.controller.observe.stage_poller import StagePoller
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.cluster.namespace_termination import may_be_going
@@ -37,16 +39,19 @@ from ccf_operator.domain.effects import NodeRequest, PublishEvent
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.membership.known_to_primary import names_to_resolve
 from ccf_operator.domain.membership.volume_user import with_volume_user
+from ccf_operator.domain.nodes.published_names import awaited_names
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import (
     ClaimView,
     DecisionView,
+    HostView,
     MachineView,
     Observation,
     OperatorMemberView,
     OperatorView,
     PersistentVolumeView,
     PodView,
+    PolicyInputs,
     RefusedEffect,
     RequestFailure,
     ShareReport,
@@ -54,10 +59,14 @@ from ccf_operator.domain.observation import (
     VolumeSnapshotView,
 )
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
+from ccf_operator.domain.rollout.join_policy import join_policy_target
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.domain.spec_references import config_map_data, needed_config_maps, resolve
+from ccf_operator.domain.staging_pods import is_pod_of
 from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Gateway, Raw
+from ccf_operator.kube.host_inventory import HostInventory
 from ccf_operator.kube.ownership import controller_of, owner_uid, spec_digest
 from ccf_operator.kube.parsing import (
     claim_view,
@@ -108,8 +117,9 @@ class Observer:
         clock: Clock = now,
         notify: Callable[[], None] = lambda: None,
         reachability: Reachability | None = None,
+        inventory: HostInventory | None = None,
     ) -> None:
-        """Create the observer. The observers of all networks share one `reachability`.
+        """Create the observer. The observers of all networks share one `reachability` and one `inventory`.
 
         `notify` is called when a background read finds something that needs another reconcile.
         """
@@ -120,6 +130,7 @@ class Observer:
         self._node_poller = NodePoller(ask, notify)
         self._stage_poller = StagePoller()
         self._governance_poller = GovernancePoller(ask_governance, notify)
+        self._join_policy_poller = GovernancePoller(reader.ask_join_policy, notify)
         self._name_resolver = NameResolver(notify)
         self._event_reader = EventReader(gateway.list_events_about, notify)
         self._probe_reader = ProbeReader(gateway.read_log, notify)
@@ -129,6 +140,8 @@ class Observer:
         self._volumes_used: frozenset[str] = frozenset()
         self._volumes_changed: set[str] = set()
         self._machines_used: frozenset[str] = frozenset()
+        self._inventory = inventory or HostInventory()
+        self._hosts_seen: tuple[Pods, tuple[HostView, ...] | None] | None = None
         self._identity: tuple[tuple[str, str], IdentityView] | None = None
         """The version and content of the identity ConfigMap. It is read again only when its version changes."""
         self._watched_since = self._last_observed_at = clock()
@@ -143,6 +156,14 @@ class Observer:
         if name in self._volumes_used:
             self._volumes_changed.add(name)
         return name in self._volumes_used
+
+    def has_other_placement_options(self) -> bool:
+        """Return whether a domain has gained or lost room for this network's nodes since the last observation."""
+        if self._hosts_seen is None:
+            return False
+        pods, before = self._hosts_seen
+        now = self._inventory.hosts_for(pods)
+        return now is not before and _room(now) != _room(before)
 
     @contextmanager
     def reading_from(self, cached: CachedReads) -> Iterator[None]:
@@ -172,7 +193,9 @@ class Observer:
         """
         network = network_ref(raw)
         requested, status = spec_of(raw), status_of(raw)
-        spec = with_volume_user(requested, status)
+        spec, policy = with_volume_user(requested, status), PolicyInputs()
+        if not is_deleting(raw):
+            spec, policy = await read_policies(self._reads, network, spec, status)
         pods, raw_claims, (config_maps, identity), decisions, inputs, operator_member = await asyncio.gather(
             self._pods(network, status),
             self._claims(network, status),
@@ -196,7 +219,7 @@ class Observer:
             spec=spec,
             requested_user=requested.pods.run_as_user,
             status=status,
-            inputs=inputs,
+            inputs=inputs.with_policy(policy),
             pods=pods,
             claims=_claims(raw_claims, volumes),
             config_maps=frozenset(raw["metadata"]["name"] for raw in config_maps),
@@ -222,8 +245,9 @@ class Observer:
             request_failures=request_failures or {},
             operator_member=operator_member,
             operator=self._update_reachability(network, pods, answers),
-            names=self._name_resolver.latest(names_to_resolve(status.nodes)),
+            names=self._name_resolver.latest(names_to_resolve(status.nodes) | awaited_names(network, status.nodes)),
         )
+        join_policy = await self._join_policy_poller.answers(_target(partial, join_policy_target(partial)))
         (pods, machines, namespace_terminating), governance, share_reports = await asyncio.gather(
             self._pods_and_their_environment(network, partial), self._governance(partial), self._share_reports(partial)
         )
@@ -231,16 +255,20 @@ class Observer:
         if now - self._last_observed_at > LONGEST_GAP:
             self._watched_since = now
         self._last_observed_at = now
+        hosts = self._inventory.hosts_for(spec.node_pods)
+        self._hosts_seen = spec.node_pods, hosts
         return replace(
             partial,
             now=now,
             watched_since=self._watched_since,
             pods=pods,
             machines=machines,
+            hosts=hosts if machines is not None else None,
             namespace_terminating=namespace_terminating,
             probes=self._probe_reader.latest(network.namespace, pods.values(), network.uid),
             events=self._event_reader.latest(network.namespace, _stuck(partial, pods)),
             governance=governance,
+            allowed_host_data=join_policy.snp_host_data if join_policy is not None else frozenset(),
             share_reports=share_reports,
         )
 
@@ -266,11 +294,7 @@ class Observer:
         return pods, machines, terminating
 
     async def _governance(self, observation: Observation) -> GovernanceState | None:
-        node = governance_target(observation)
-        pod = observation.pods.get(node.name) if node is not None else None
-        if node is None or pod is None or pod.ip is None:
-            return await self._governance_poller.answers(None)
-        return await self._governance_poller.answers(Target(pod.ip, node.node_id))
+        return await self._governance_poller.answers(_target(observation, governance_target(observation)))
 
     async def _share_reports(self, observation: Observation) -> tuple[ShareReport, ...]:
         attempt = observation.status.attempt
@@ -288,6 +312,7 @@ class Observer:
     async def _pods(self, network: NetworkRef, status: NetworkStatus) -> dict[str, PodView]:
         listed = await self._reads.list_pods(network.namespace, network.name)
         known = {record.name for record in status.nodes if not record.released}
+        known |= {record.pod_name for record in status.nodes if not record.released}
         views = [pod_view(raw) for raw in await _with_unlabelled(listed, known, network, self._gateway.get_pod)]
         return {view.name: view for view in views}
 
@@ -412,7 +437,7 @@ class Observer:
             pod = pods.get(record.name)
             if pod is None or pod.owner_uid != network.uid:
                 continue
-            if record.pod_uid is not None and record.pod_uid != pod.uid:
+            if not is_pod_of(record, pod):
                 continue
             host = pod.ip if pod.ccf.running else _last_known_address(record, pod)
             if host is not None:
@@ -421,7 +446,8 @@ class Observer:
             # This is the check on the watch cache, and a node cannot be polled, so a normal reconcile will follow. Do
             # not poll now. If this poll stopped waiting for a node, that reconcile would not wait for it either.
             return {}
-        return await self._node_poller.answers(asked)
+        reported = {record.name for record in status.nodes if record.platform is not None}
+        return await self._node_poller.answers(asked, without_platform=asked.keys() - reported)
 
 
 async def _with_unlabelled(
@@ -434,6 +460,15 @@ async def _with_unlabelled(
     absent = sorted(known - {str(raw["metadata"]["name"]) for raw in listed})
     found = await asyncio.gather(*(get(network.namespace, name) for name in absent))
     return [*listed, *(raw for raw in found if raw is not None)]
+
+
+def _target(observation: Observation, node: NodeRecord | None) -> Target | None:
+    pod = observation.pods.get(node.name) if node is not None else None
+    return Target(pod.ip, node.node_id) if node is not None and pod is not None and pod.ip is not None else None
+
+
+def _room(hosts: tuple[HostView, ...] | None) -> Counter[object]:
+    return Counter(host.group for host in hosts or () if host.schedulable)
 
 
 def _stuck(observation: Observation, pods: Mapping[str, PodView]) -> frozenset[str]:

@@ -18,6 +18,7 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.domain.adoption.restored_volume import backup_on, superseded_claim
 from ccf_operator.domain.adoption.volume_scan import (
     describe_scan,
     is_scanned,
@@ -26,6 +27,7 @@ from ccf_operator.domain.adoption.volume_scan import (
     scan_failure,
     scan_progress,
 )
+from ccf_operator.domain.backup_text import describe_backup, describe_backups
 from ccf_operator.domain.cluster.claims import claim_scanners
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import claim_held_by
@@ -34,6 +36,8 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on
+from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import names
 from ccf_operator.model.digests import digest
 from ccf_operator.model.labels import NETWORK_UID, POD_FINALIZER, VOLUME_ANNOTATION
@@ -44,14 +48,16 @@ def orphaned_claims(context: ReadOnlyContext) -> list[ClaimView]:
     """Return the PVCs of networks with this name that are not in the status and are not ignored.
 
     If the status is out of date, its volume records may be wrong. In that case, return the PVCs that the status lists
-    or that belong to this CCFNetwork instead, again without the ignored ones.
+    or that belong to this CCFNetwork instead, again without the ignored ones. A restored PVC does not count while it
+    holds a backup that `spec.restore` no longer asks for.
     """
     known = {volume.name for volume in context.status.volumes}
-    outdated = context.status.outdated is not None
+    outdated, superseded = context.status.outdated is not None, superseded_claim(context)
     return [
         claim
         for name, claim in sorted(context.observation.claims.items())
         if claim.uid not in context.status.ignored
+        and claim is not superseded
         and ((name in known or _belongs_to_network(context.uid, claim)) if outdated else name not in known)
     ]
 
@@ -166,13 +172,18 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     node_volumes = _node_volumes(of_service)
+    backups = {it.name: backup for it in claims if it.name in of_service and (backup := backup_on(context, it))}
     adopted = Adopted(
         decision=decision.name,
         at=context.now,
         network_uids=sorted({known.network_uid for known in annotated.values() if known.network_uid is not None}),
         node_volumes=node_volumes,
+        backups=backups or None,
+        restore_digest=restore_digest(context.spec) if backups else None,
         possible_loss=_lost_later_services(context, key, max(it.recovery_count for it in of_service.values())),
         disks_kept=sorted(node for node, name in node_volumes.items() if of_service[name].disk_kept),
+        write_risks={node: risk for node, name in node_volumes.items() if (risk := of_service[name].write_risk)}
+        or None,
     )
     counters = counters_above_all_seen(context)
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
@@ -186,7 +197,8 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
         counters=counters,
     )
     volumes = ", ".join(sorted(of_service))
-    return adoption, f"The operator will recover the service with public key {key[:16]}… from {volumes}."
+    message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
+    return adoption, join_sentences(message, *describe_backups(backups))
 
 
 def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> str | None:
@@ -224,9 +236,14 @@ def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ig
     )
     if context.status.outdated is not None:
         return ruling, message
+    return ruling, f"{message} The operator will {step_after_ignoring(context)}."
+
+
+def step_after_ignoring(context: ReadOnlyContext) -> str:
+    """Return a verb phrase for what a new network does if an administrator ignores the orphaned volumes."""
     restored = names.restored_volume(context.name, context.uid)
-    backup_follows = context.spec.restore is not None and restored not in {claim.name for claim in claims}
-    return ruling, f"{message} The operator will {'restore the backup' if backup_follows else 'start a new service'}."
+    backup_follows = context.spec.restore is not None and restored not in {it.name for it in orphaned_claims(context)}
+    return "restore the backup" if backup_follows else "start a new service"
 
 
 def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:
@@ -288,6 +305,11 @@ def _possible_services(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]
 
 def _check_decision(context: ReadOnlyContext, decision: DecisionView) -> None:
     found = context.status.orphaned_volumes
+    if superseded_claim(context) is not None:
+        raise RefusedDecision(
+            "The restored volume holds the backup of an earlier spec.restore. Wait until the operator has restored "
+            "the backup that the spec names now, and then use the new token."
+        )
     if found is None:
         raise RefusedDecision(
             "No orphaned volumes need a decision. Either none were found, or a decision was already applied."
@@ -338,8 +360,10 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
-    annotation = annotation_on(claim)
-    shows = [*_describe_annotation(annotation)] if annotation is not None else []
+    annotation, backup = annotation_on(claim), backup_on(context, claim)
+    shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
+    shows += [backup.warning] if backup is not None and backup.warning is not None else []
+    shows += _describe_annotation(annotation) if annotation is not None else ()
     failure = None
     if is_scanned(claim):
         since = None
@@ -355,6 +379,7 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
         uid=claim.uid,
         service=annotation.service_key if annotation is not None else None,
         recovery_count=annotation.recovery_count if annotation is not None else None,
+        backup=backup,
         shows=" ".join(shows),
         reading_since=since,
         read=read if since is not None else None,

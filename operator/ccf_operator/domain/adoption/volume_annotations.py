@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
+from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
@@ -19,6 +20,7 @@ from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
 from ccf_operator.domain.observation import annotation_on
+from ccf_operator.domain.protection.write_check import lacks_ledger
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
@@ -79,14 +81,22 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         recovery_count=service.recovery_count,
         node_id=writer.node_id if writer is not None else known.node_id if known is not None else None,
         disk_kept=_disk_kept(writer) if writer is not None else known is not None and known.disk_kept,
+        write_risk=_write_risk(writer) if writer is not None else known.write_risk if known is not None else None,
         configuration=current if current is not None and current.service == service.public_key else None,
         versions=service.versions,
         high_water_mark=mark.tx_id if mark is not None and mark.service == service.public_key else None,
+        backup=known.backup if known is not None else None,
     )
 
 
+def _write_risk(record: NodeRecord) -> WriteRisk | None:
+    if record.own_vm:
+        return WriteRisk.OWN_VM
+    return WriteRisk.WRITES_MISSING if lacks_ledger(record) else None
+
+
 def _disk_kept(record: NodeRecord) -> bool:
-    ended = record.ended
+    ended = None if lacks_ledger(record) else record.ended
     return ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED and ended.disk_kept
 
 

@@ -52,21 +52,25 @@ def scan_changes(
     """Yield the effects that scan each of these PVCs that has no final annotation, and annotate it with the result.
 
     Scanner pods that are no longer needed are deleted. `others` maps the names of scanner pods that another feature
-    needs to the effects that create them. Those pods are kept, and they are not retried if they fail.
+    needs to the effects that create them. Those pods are retried too, unless the effect is None.
     """
-    wanted = [WantedPod(name, create, keep=True) for name, create in (others or {}).items()]
+    wanted = [
+        _wanted_scanner(observation, create) if create is not None else WantedPod[ScanVolume](name, keep=True)
+        for name, create in (others or {}).items()
+    ]
     for claim in claims:
         if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(observation):
             continue
         pod = _scanner(observation, claim)
-        wanted.append(_wanted_scanner(observation, claim, pod))
+        wanted.append(_wanted_scanner(observation, ScanVolume(volume=claim.name, claim_uid=claim.uid)))
         if pod is not None and (found := _final_annotation(annotation_on(claim), pod)) is not None:
             yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
     yield from helper_pod_changes(observation, wanted, Kind.SCANNER)
 
 
-def _wanted_scanner(observation: Observation, claim: ClaimView, pod: PodView | None) -> WantedPod[ScanVolume]:
-    name, create = scanner_name(observation, claim.uid), ScanVolume(volume=claim.name, claim_uid=claim.uid)
+def _wanted_scanner(observation: Observation, create: ScanVolume) -> WantedPod[ScanVolume]:
+    name = scanner_name(observation, create.claim_uid)
+    pod = own_pod(observation, Kind.SCANNER, name)
     if pod is None or pod.scanner.running:
         return WantedPod(name, create)
     image, ended = observation.stage_image, pod.scanner.terminated

@@ -23,7 +23,7 @@ def may_be_going(observation: Observation, pods: Mapping[str, PodView]) -> bool:
         observation.deleting
         or any(claim.deleting for claim in observation.claims.values())
         or any(pod.deleting for pod in pods.values())
-        or any(record.pod_uid is not None and record.name not in pods for record in status.nodes)
+        or any(record.pod_uid is not None and record.pod_name not in pods for record in status.nodes)
         or any(volume.uid is not None and volume.name not in observation.claims for volume in status.volumes)
         or any(obstacle.reason == ObstacleReason.NAMESPACE_TERMINATING for obstacle in status.obstacles)
         or (status.deletion is not None and status.deletion.reason is DeletionReason.NAMESPACE_TERMINATING)

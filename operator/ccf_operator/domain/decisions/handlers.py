@@ -19,6 +19,7 @@ from ccf_operator.api.attempt_status import (
     Winner,
 )
 from ccf_operator.api.decision import RefusedDecision
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import (
     Abort,
@@ -60,7 +61,8 @@ def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, s
             f"token is {attempt.token}."
         )
     approval = _approval(context.attempt, decision, best_candidate(attempt), context.now)
-    return Approve(approval), join_sentences(f"Attempt {attempt.number} continues.", *_accepted_loss(attempt))
+    backups = describe_backups(restored_backups(context.status))
+    return Approve(approval), join_sentences(f"Attempt {attempt.number} continues.", *backups, *_accepted_loss(attempt))
 
 
 def _accepted_loss(attempt: Attempt) -> list[str]:

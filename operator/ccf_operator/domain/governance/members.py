@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.reasons import Reason
+from ccf_operator.api.reasons import DOUBTING_REASONS
 from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.governance.action_descriptions import describe_actions, key_in
@@ -27,8 +27,6 @@ THE_OPERATOR = "the operator"
 """The name shown for the operator member. It never votes, so it is never listed as a missing voter."""
 SHOWN = 10
 """The most open proposals that the status lists. Any member can create an unlimited number of them."""
-_HOLD_REASONS = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)
-"""The reasons of a recovery attempt during which members should not act, even if they were already asked to."""
 MAX_ACTION_LENGTH = 300
 """The maximum number of characters in the description of an action."""
 
@@ -37,7 +35,7 @@ def are_members_awaited(status: NetworkStatus, awaits: AwaitedStep | None) -> bo
     """Return whether the service is waiting for its members. `awaits` is a recovered service's next step, if known."""
     attempt = status.attempt
     if attempt is not None:
-        waits = attempt.phase is AttemptPhase.AWAITING_MEMBERS and attempt.reason not in _HOLD_REASONS
+        waits = attempt.phase is AttemptPhase.AWAITING_MEMBERS and attempt.reason not in DOUBTING_REASONS
         return waits and awaits in (None, AwaitedStep.ACCEPT_SERVICE, AwaitedStep.RECOVERY_SHARES)
     return status.phase is Phase.AWAITING_OPEN and status.service.opened_at is None
 

@@ -21,6 +21,7 @@ from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_pr
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.model import names
 
 MIN_COMPLETE_NODES = 2
@@ -140,7 +141,7 @@ def _sources(context: ReadOnlyContext) -> list[NodeRecord]:
     damaged = damaged_volumes(context.status)
     serving = (it for it in context.status.live_nodes() if it.serves_complete_ledger and it.stop is None and it.machine)
     mountable = (it for it in serving if (claim := context.claim(it.volume)) is not None and not claim.deleting)
-    return [it for it in mountable if it.volume not in damaged]
+    return [it for it in mountable if it.volume not in damaged and not lacks_ledger(it)]
 
 
 def _can_be_filled(context: ReadOnlyContext, record: NodeRecord) -> bool:

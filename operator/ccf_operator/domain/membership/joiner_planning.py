@@ -6,7 +6,7 @@ The same rules apply to an open service and to a service that is being recovered
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
@@ -25,9 +25,13 @@ from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
+from ccf_operator.domain.nodes.published_names import published_host
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.observation import MachineView
+from ccf_operator.domain.placement.arrivals import Arrival, place_joiner
+from ccf_operator.domain.placement.departures import Outgoing
+from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
 from ccf_operator.model.backoff import Backoff
@@ -140,7 +144,8 @@ def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> boo
 class WantedJoiners:
     """A request for `count` joiners with `spec`.
 
-    They join the service with `certificate` through its primary, `target`.
+    They join the service with `certificate` through its primary, `target`. `outgoing` is set for the extra node of a
+    rollout. `retired` names the running nodes that the members have removed.
     """
 
     count: int
@@ -148,6 +153,8 @@ class WantedJoiners:
     certificate: str
     spec: CCFNetworkSpec
     attempt: int | None = None
+    outgoing: Outgoing = field(default_factory=Outgoing)
+    retired: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -162,9 +169,9 @@ class NewJoiner:
 def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | None:
     """Return the next joiner, or None if it must wait, for example after a recent failure.
 
-    The joiner gets an empty generation, on an existing volume if one is free. A new volume is created only after the
-    joiners on existing volumes are scheduled. Otherwise its pod could take the only Kubernetes node that one of them
-    can use.
+    The joiner gets an empty generation, on an existing volume if a free one keeps the nodes spread. A new volume is
+    created only after the joiners on existing volumes are scheduled. Otherwise its pod could take the only Kubernetes
+    node that one of them can use.
     """
     spec, target = wanted.spec, wanted.target
     # A primary that is being backfilled has no ledger to send, and refuses joiners that start before its snapshot.
@@ -172,20 +179,28 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
         return None
     if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context.status, target, spec):
         return None
-    volume, again = next(free_volumes(context), None), None
+    arrival = Arrival(spec, target.name, wanted.outgoing, wanted.retired, is_recovery=wanted.attempt is not None)
+    (volume, placement), again = place_joiner(context, arrival, _volumes_to_choose_from(context)), None
     if volume is None:
         if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
             return None
         volume = _blank_volume(context) or (again := _volume_to_retry(context)) or new_volume(context)
-    port, domain = port_to_join_through(context.status, target), context.observation.cluster_domain
+    host, port = published_host(context.observation, target), port_to_join_through(context.status, target)
     joiner = new_node(context, volume, Command.JOIN, spec)
     joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
-    joiner.join_address = names.address(target.name, context.name, context.namespace, domain, port)
+    joiner.join_address = names.authority(host, port)
+    joiner.placement = placement
     joiner.least_ledger_bytes = known_ledger_bytes(context.status)
     joiner.history = history = history_for_joiner(context, volume, target, spec)
     if history is not None and may_backfill(context, joiner):
         joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
     return NewJoiner(joiner, volume, retries_volume=again is not None)
+
+
+def _volumes_to_choose_from(context: ReadOnlyContext) -> list[VolumeRecord]:
+    """Return the free volumes that may be chosen for their location. Those that ran out of space keep their turn."""
+    free = list(free_volumes(context))
+    return [volume for volume in free if refused_for_room_at(context.status, volume) is None] or free[:1]
 
 
 def _blank_volume(context: ReadOnlyContext) -> VolumeRecord | None:
@@ -228,6 +243,8 @@ def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
     failures = context.status.join_failures
     goes_back = spec is not context.spec  # The fallback uses an image that the network has already run.
     if context.observation.namespace_terminating or not (goes_back or may_start_joiner(context)):
+        return False
+    if not has_usable_policy(context, spec):
         return False
     if failures is None or failures.spec_digest not in (None, pod_spec_digest(spec)):
         return True

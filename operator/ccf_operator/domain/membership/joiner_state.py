@@ -29,6 +29,7 @@ from ccf_operator.domain.nodes.pod_progress import (
     has_waited_too_long,
     may_have_started,
 )
+from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.termination import (
     describe_ccf_failure,
     describe_termination,
@@ -37,6 +38,7 @@ from ccf_operator.domain.nodes.termination import (
     missing_bytes,
 )
 from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.placement.arrivals import has_placement_failed
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 ORPHANED_AFTER = timedelta(seconds=30)
@@ -74,10 +76,14 @@ class JoinerState(Enum):
     """The pod disappeared before the operator saw it terminate."""
     POD_OVER = auto()
     """The pod was rejected or evicted, the joiner does not respond, and the kubelet has reported no termination."""
+    WRONG_SUFFIX = auto()
+    """The joiner waits for a DNS record under a suffix that the spec no longer has. The record may never appear."""
     OUTDATED = auto()
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
     """The joiner is running, or there is no evidence that it is not."""
+    NO_SPREAD_PLACE = auto()
+    """The pod was not scheduled at the place that would spread the nodes best. The next joiner accepts a worse one."""
     NO_PLACE = auto()
     """The pod is unschedulable because of its volume. The Kubernetes node with that volume may be full or gone."""
     UNSCHEDULED_IN_ROLLOUT = auto()
@@ -131,8 +137,10 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.VOLUME_GONE: Consequence(StopReason.VOLUME_GONE, "{why}"),
     JoinerState.POD_GONE: Consequence(StopReason.POD_GONE, "The pod was removed before the operator saw it terminate."),
     JoinerState.POD_OVER: Consequence(StopReason.POD_OVER, "{why}"),
+    JoinerState.WRONG_SUFFIX: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
+    JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
     JoinerState.NO_PLACE: Consequence(
         StopReason.NOT_STARTED, "No Kubernetes node could run the pod with volume {volume}.", sets_volume_aside=True
     ),
@@ -169,6 +177,8 @@ def judge_joiner(
     if observed.primary is not None:
         if (hopeless := _judge_hopeless(context, record)) is not None:
             return hopeless
+        if _awaits_wrong_suffix(context, record):
+            return JoinerState.WRONG_SUFFIX, ""
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
     elif _has_target_ended(context.status, record):
@@ -177,6 +187,8 @@ def judge_joiner(
         return JoinerState.OUTDATED, "The spec has changed."
     if may_have_started(record, pod):
         return JoinerState.RUNNING, ""
+    if has_placement_failed(context, record):
+        return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
     if _is_blocked_by_volume(context, record):
         return JoinerState.NO_PLACE, ""
     if has_waited_too_long(record, context.spec.recovery, context.now):
@@ -184,6 +196,11 @@ def judge_joiner(
     if pod is not None and pod.deleting:
         return JoinerState.POD_DELETED, "The pod is being deleted."
     return JoinerState.STARTING, ""
+
+
+def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    is_waiting = awaits_record_since(record) is not None
+    return is_waiting and record.dns_suffix not in (context.spec.dns_suffix, context.node_spec.dns_suffix)
 
 
 def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:

@@ -39,9 +39,9 @@ REPORTED_AFTER = timedelta(seconds=20)
 def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
     """Return the trusted nodes that report that they follow the primary, without those whose responses are pending."""
     settled = (
-        it for it in context.status.live_nodes() if not _is_response_pending(context.observation.answers.get(it.name))
+        it for it in context.status.live_nodes() if not is_response_pending(context.observation.answers.get(it.name))
     )
-    return [record for record in settled if _takes_part(observed, record)]
+    return [record for record in settled if takes_part(observed, record)]
 
 
 def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
@@ -55,21 +55,21 @@ def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecor
         verdict = context.status.quorum.verdict
         stops = verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and record.name in observed.answers)
         return record.serving and not stops
-    if _is_response_pending(context.observation.answers.get(record.name)):
+    if is_response_pending(context.observation.answers.get(record.name)):
         return record.serving
-    return _takes_part(observed, record) and _is_application_open(
+    return takes_part(observed, record) and _is_application_open(
         observed.answers[record.name], record, context.pod(record)
     )
 
 
-def _is_response_pending(answers: NodeAnswers | None) -> bool:
+def is_response_pending(answers: NodeAnswers | None) -> bool:
     """Return whether the responses that decide if a node may serve can still arrive."""
     if answers is None or not answers.awaited:
         return False
     return answers.consensus is None or answers.network is None or answers.ready_app is None
 
 
-def _takes_part(observed: ServiceView, record: NodeRecord) -> bool:
+def takes_part(observed: ServiceView, record: NodeRecord) -> bool:
     """Return whether a node is trusted and reports that it follows the primary."""
     answers, leader = observed.answers.get(record.name), observed.leader
     if answers is None or answers.consensus is None or leader is None or not observed.configs:

@@ -27,6 +27,7 @@ from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.model import names
@@ -268,7 +269,7 @@ def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView
         return target
     if sender is not None and target is not None and sender.volume != target.volume:
         return source_in_turn(context, joiner, sender, joiner.generation)
-    if failures is None or not failures.no_snapshot:
+    if (failures is None or not failures.no_snapshot) and not (target is not None and lacks_ledger(target)):
         return target
     return source_in_turn(context, joiner, sender, joiner.generation) or target
 

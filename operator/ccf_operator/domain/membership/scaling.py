@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
+from itertools import groupby
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
@@ -25,6 +26,7 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.placement.departures import Outgoing, removal_order
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
 
 
@@ -63,12 +65,17 @@ def staying_joiners(status: NetworkStatus, leader: NodeAnswers) -> list[NodeReco
 
 
 def scale(
-    context: ReadOnlyContext, observed: ServiceView, joiners: list[NodeRecord], target: NodeRecord, surge: int
+    context: ReadOnlyContext,
+    observed: ServiceView,
+    joiners: list[NodeRecord],
+    target: NodeRecord,
+    surge: int,
+    outgoing: Outgoing,
 ) -> WantedJoiners | list[NodeRecord]:
     """Return the joiners to add, or the records of the joiners to stop.
 
     `joiners` are the joiners in progress, `target` is the primary, and `surge` is the number of extra nodes allowed
-    during a rollout.
+    during a rollout, which replaces the `outgoing` nodes.
     """
     trusted, certificate = observed.trusted, context.status.service.certificate
     assert certificate is not None
@@ -77,12 +84,13 @@ def scale(
     there = len(living) + unknown
     untried = [r for r in joiners if _is_untried(context, r)]
     missing = context.spec.nodes - there - (len(joiners) - len(untried))
+    retired = frozenset(r.name for r in context.status.live_nodes() if r.joined_at and r.node_id not in trusted)
     if missing > 0:
-        return WantedJoiners(missing, target, certificate, context.node_spec)
+        return WantedJoiners(missing, target, certificate, context.node_spec, retired=retired)
     if (more := context.spec.nodes + surge - there - len(joiners)) > 0:
         rollout = context.status.rollout
         spec = context.node_spec if rollout is not None and rollout.failure is not None else context.spec
-        return WantedJoiners(more, target, certificate, spec)
+        return WantedJoiners(more, target, certificate, spec, outgoing=outgoing, retired=retired)
     return _spare_joiners(joiners, untried, unknown, context.spec.nodes + surge - len(living))
 
 
@@ -103,7 +111,8 @@ def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
         return False
     if fallback.settings is not None:
         return joiner.revision == context.revision
-    return (joiner.image, joiner.entrypoint) == (fallback.instead_of.image, fallback.instead_of.command)
+    untried = fallback.instead_of
+    return (joiner.image, joiner.entrypoint, joiner.host_data) == (untried.image, untried.command, untried.host_data)
 
 
 def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[NodeRecord]:
@@ -149,8 +158,8 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
 
     A node whose removal the operator member has proposed stays first, so that members are not asked about a different
     node in each reconcile. Next come nodes without a known pod and then unresponsive nodes. Either may have failed
-    unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, and then
-    the newest nodes.
+    unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, then
+    the nodes in crowded zones, and then the newest nodes.
     """
     proposed = proposed_by_operator_member(context.observation)
     incomplete = _incomplete(context.status, trusted)
@@ -165,7 +174,10 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[s
         for record in context.status.live_nodes()
         if record.node_id is not None and record.node_id in trusted and record.name != observed.primary
     }
-    return sorted(removable, key=lambda node: (canonical(remove_node(node)) in proposed, removable[node]), reverse=True)
+    ranks = {node: (canonical(remove_node(node)) in proposed, *rank) for node, rank in removable.items()}
+    in_order = sorted(ranks, key=ranks.__getitem__, reverse=True)
+    equally_urgent = [list(group) for _, group in groupby(in_order, key=lambda node: ranks[node][:3])]
+    return removal_order(context, trusted, equally_urgent)
 
 
 def proposed_by_operator_member(observation: Observation) -> set[str]:

@@ -29,6 +29,8 @@ class TrustObjection(Enum):
     """The join target does not respond or knows no primary. This may be temporary."""
     TARGET_UNKNOWN = auto()
     """A newer operator reports a state of the join target that this version does not recognize."""
+    NAME_UNRESOLVED = auto()
+    """The joiner's name does not resolve yet, so the other nodes cannot reach it."""
     NO_QUORUM = auto()
     """No quorum is visible, so it is unknown which nodes participate. This may be temporary."""
 
@@ -57,7 +59,7 @@ def trust_objection(status: NetworkStatus, joiner: NodeRecord) -> TrustObjection
         return TrustObjection.TARGET_UNKNOWN
     if status.attempt is None and status.quorum.unseen_since is not None:
         return TrustObjection.NO_QUORUM
-    return None
+    return TrustObjection.NAME_UNRESOLVED if joiner.awaits_dns else None
 
 
 def trust_objections(status: NetworkStatus, actions: Iterable[Action]) -> Iterator[tuple[NodeRecord, TrustObjection]]:

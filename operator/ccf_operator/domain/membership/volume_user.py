@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from ccf_operator.api.pod_settings import UserAssignment
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
@@ -35,8 +36,11 @@ def volume_user(context: ReadOnlyContext, service: ServiceView) -> int | None:
 
 
 def with_volume_user(spec: CCFNetworkSpec, status: NetworkStatus) -> CCFNetworkSpec:
-    """Return the spec for creating pods, with `runAsUser` set to the user that owns the volumes."""
-    if status.run_as_user in (None, spec.pods.run_as_user):
+    """Return the spec for creating pods, with `runAsUser` set to the user that owns the volumes.
+
+    If the platform assigns the user, the spec stays unchanged, because a different `runAsUser` would start a rollout.
+    """
+    if spec.pods.user_assignment is UserAssignment.PLATFORM or status.run_as_user in (None, spec.pods.run_as_user):
         return spec
     pods = spec.pods.model_copy(update={"run_as_user": status.run_as_user})
     return spec.model_copy(update={"pods": pods})

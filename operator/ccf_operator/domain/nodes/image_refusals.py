@@ -18,6 +18,7 @@ from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.image_probe import has_run, is_awaited
 from ccf_operator.domain.nodes.scrubbing import present_check
+from ccf_operator.domain.security_policy import has_usable_policy
 
 
 def may_start_first_node(context: ReadOnlyContext) -> bool:
@@ -27,6 +28,8 @@ def may_start_first_node(context: ReadOnlyContext) -> bool:
 
 def may_start_candidate(context: ReadOnlyContext) -> bool:
     """Return whether a recovery candidate may start now, with either the spec's image or the fallback image."""
+    if not has_usable_policy(context, context.node_spec):
+        return False
     return context.status.active_fallback is not None or (
         not is_awaited(context) and candidate_refusal(context) is None
     )

@@ -28,6 +28,8 @@ def machine_of_pod(known: Machine | None, pod: PodView, machines: Mapping[str, M
         if found is None and machines is not None:
             return None
         known = Machine(name=pod.machine, uid=found.uid if found is not None else None)
+    if found is not None and found.zone != known.zone:
+        known = known.model_copy(update={"zone": found.zone})
     if found is None or not pod.ccf.running:
         return known
     if known.boot_id is None:

@@ -11,6 +11,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
+from ccf_operator.domain.staging_pods import staging_for
 from ccf_operator.model import names
 from ccf_operator.model.durations import milliseconds
 
@@ -33,10 +34,15 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         generation=volume.next_generation,
         command=command,
         join_port=names.JOIN_PORT,
+        dns_suffix=spec.dns_suffix,
+        awaits_dns=True if spec.dns_suffix is not None and command is Command.JOIN else None,
+        own_vm=spec.is_confidential or None,
         closed_endpoints=endpoints_to_close(context.status),
         planned_at=context.now,
+        staging=staging_for(spec),
         image=spec.image,
         entrypoint=spec.command,
+        host_data=spec.host_data,
         image_version=str(version) if version is not None else None,
         snapshot_interval_ms=_snapshot_interval_ms(spec, version),
         spec_digest=pod_spec_digest(spec),

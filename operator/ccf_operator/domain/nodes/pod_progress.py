@@ -81,12 +81,15 @@ def pod_state(pod: PodView | None) -> PodState:
         return PodState.ENDED
     if pod.phase in FINAL_PHASES:
         return PodState.REJECTED
+    if pod.is_gated:
+        return PodState.STAGED
     if pod.machine is None:
         return PodState.UNSCHEDULED
     if pod.stage.running:
         return PodState.STAGING
     if pod.stage.terminated is not None:
-        return _waiting(pod.ccf) or PodState.STAGED
+        is_attaching = pod.follows_staging_pod and pod.ip is None
+        return _waiting(pod.ccf) or (PodState.ATTACHING if is_attaching else PodState.STAGED)
     if pod.is_blocked_by_injected_container:
         return PodState.CREATING
     # The IP address belongs to the sandbox, which the kubelet creates after it has mounted the volumes.

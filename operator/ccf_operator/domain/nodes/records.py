@@ -24,6 +24,7 @@ from ccf_operator.api.service_status import Configuration
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
+from ccf_operator.domain import staging_pods
 from ccf_operator.domain.cluster.pod_release import claim_held_by, hinders_recreation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import (
@@ -35,9 +36,10 @@ from ccf_operator.domain.effects import (
     HoldPod,
     LabelPod,
     ReleasePod,
+    UngatePod,
 )
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
-from ccf_operator.domain.nodes.pod_progress import pod_state
+from ccf_operator.domain.nodes.pod_progress import may_have_started, pod_state
 from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
     may_have_run_unseen,
@@ -63,7 +65,7 @@ LOG_AWAITED = timedelta(seconds=10)
 
 def describe_removed_pod(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> str:
     """Return the note for a node whose pod disappeared before the operator saw it terminate."""
-    problem = f"Pod {record.name} was removed before the operator saw it terminate."
+    problem = f"Pod {record.pod_name} was removed before the operator saw it terminate."
     found = (machines or {}).get(record.machine.name) if record.machine is not None else None
     if found is not None and found.ready:
         return f"{problem} Kubernetes node {found.name} is Ready. Check whether the CCF process is still running there."
@@ -138,9 +140,11 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
             volume = context.status.volume(record.volume)
             if volume is not None and volume.uid is None:
                 yield CreateClaim(volume=record.volume)
-            uncreated = record.pod_uid is None or _lacks_its_configuration(context.observation, record, pod)
+            uncreated = _lacks_a_pod(record, pod) or _lacks_its_configuration(context.observation, record, pod)
             if uncreated and not _has_lost_its_spec(context, record):
                 yield CreateNode(node=record.name)
+            if pod is not None and staging_pods.may_remove_gate(record, pod) and context.claim(record.volume):
+                yield UngatePod(pod=pod.name, uid=pod.uid)
     for pod in _foreign_pods(context):
         if prove_pod_termination(None, pod, context.observation.machines, context.now) is not None:
             if claim_held_by(context.observation, pod) is None:
@@ -151,6 +155,10 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         owner = context.status.node(name)
         if owner.released if owner is not None else _is_forgotten(context, name):
             yield DeleteConfigMap(name=name)
+
+
+def _lacks_a_pod(record: NodeRecord, pod: PodView | None) -> bool:
+    return record.pod_uid is None or staging_pods.awaits_own_pod(record, pod)
 
 
 def _lacks_its_configuration(observation: Observation, record: NodeRecord, pod: PodView | None) -> bool:
@@ -174,8 +182,8 @@ def joiners_without_spec(context: ReadOnlyContext) -> list[NodeRecord]:
 
     They would only block their volumes, so the operator abandons them even if there is no primary.
     """
-    uncreated = (record for record in context.status.live_nodes() if record.stop is None and record.pod_uid is None)
-    return [record for record in uncreated if _has_lost_its_spec(context, record)]
+    wanted = (record for record in context.status.live_nodes() if record.stop is None)
+    return [it for it in wanted if _lacks_a_pod(it, context.pod(it)) and _has_lost_its_spec(context, it)]
 
 
 def _has_lost_its_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
@@ -203,6 +211,35 @@ def would_read_beside_writer(context: ReadOnlyContext, record: NodeRecord) -> bo
     return record.command is Command.RECOVER and any(o.ended is None or may_return(o, context.pod(o)) for o in others)
 
 
+def candidates_staged_too_early(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Return the candidates that have not started, and whose staging pod may have run alongside a writer.
+
+    An earlier node on the volume has turned out to be running. Even if it terminates again, the ledger may differ from
+    the one that was staged, so the candidate needs a new node.
+    """
+    return [
+        record
+        for record in context.status.live_nodes()
+        if record.command is Command.RECOVER
+        and record.staging is not None
+        and record.pod_uid is not None
+        and not may_have_started(record, context.pod(record))
+        and any(it.ended is None for it in context.status.nodes_on_volume(record.volume) if it is not record)
+    ]
+
+
+def has_unfinished_staging_pod(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a staging pod that is not the node's current pod may still write to the node's volume.
+
+    Such a pod comes from a create request that took effect late.
+    """
+    observation, current = context.observation, context.pod(record)
+    pod = staging_pods.staging_pod(record, observation.pods, context.uid)
+    if pod is None or (current is not None and current.uid == pod.uid):
+        return False
+    return prove_pod_termination(None, pod, observation.machines, context.now) is None
+
+
 def may_return(record: NodeRecord, pod: PodView | None) -> bool:
     """Return whether a returning kubelet could resume a node that was declared lost but not released."""
     if record.ended is None or record.ended.evidence not in MACHINE_EVIDENCE or pod is None:
@@ -211,11 +248,17 @@ def may_return(record: NodeRecord, pod: PodView | None) -> bool:
 
 
 def _foreign_pods(context: ReadOnlyContext) -> Iterator[PodView]:
-    """Yield the pods whose node record was dropped, and duplicate pods from a create request that took effect late."""
+    """Yield the pods that no node needs.
+
+    These are pods whose node record was dropped, duplicates from a create request that took effect late, and staging
+    pods whose node has moved on to its own pod.
+    """
     owners = {record.name: record for record in context.status.nodes}
     for pod in context.observation.pods.values():
-        owner = owners.get(pod.name)
-        known = owner is not None and owner.pod_uid in (None, pod.uid)
+        owner = owners.get(names.node_of_pod(pod.name))
+        current = context.pod(owner) if owner is not None else None
+        is_current = current is not None and current.uid == pod.uid
+        known = is_current or (owner is not None and staging_pods.still_protects_claim(owner, pod, current))
         if not known and pod.owner_uid == context.uid and _is_forgotten(context, pod.name):
             yield pod
 
@@ -237,7 +280,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
     Services and PodDisruptionBudgets select pods by these labels. Identifying labels that someone removed are restored
     too.
     """
-    trusted = trusted_node_ids(context.status)
+    voters = voting_node_ids(context.status)
     winner = context.status.attempt.winner if context.status.attempt else None
     for record in context.status.live_nodes():
         pod = context.pod(record)
@@ -249,7 +292,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             labels.BACKFILL: "true" if record.backfill is not None else None,
         }
         # This label is never removed. See `quorum.disruption_budgets`.
-        if record.node_id in trusted:
+        if record.node_id in voters:
             wanted[labels.TRUSTED] = "true"
         if winner is not None and winner.node == record.name:
             wanted[labels.ROLE] = labels.Role.WINNER.value
@@ -292,6 +335,12 @@ def trusted_node_ids(status: NetworkStatus) -> frozenset[str]:
     """Return the CCF node IDs in the current configuration. The set is empty while the configuration is unknown."""
     configuration = current_configuration(status)
     return frozenset(configuration.nodes if configuration is not None else ())
+
+
+def voting_node_ids(status: NetworkStatus) -> frozenset[str]:
+    """Return the CCF node IDs that count toward a quorum: those in the current configuration or in a pending one."""
+    configuration = current_configuration(status)
+    return trusted_node_ids(status).union(*(configuration.pending if configuration is not None else ()))
 
 
 def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:

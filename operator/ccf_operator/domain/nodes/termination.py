@@ -55,10 +55,12 @@ def prove_pod_termination(
 
     `machine` is the Kubernetes node where it is known to have run. `pod` is None if the pod is missing, which proves
     nothing. `machines` holds the existing Node objects, or is None if they could not be read. A rejection by the
-    kubelet proves nothing here, because the process may have run before.
+    kubelet proves nothing here, because the process may have run before. A staging pod never runs CCF, so it has
+    terminated once it has finished in any way.
     """
     return (
         _reported(machine, pod, machines, now)
+        or (_staging_pod_finished(pod, now) if pod is not None else None)
         or (_staging_failed(pod, now) or _never_bound(pod, now) if pod is not None else None)
         or _machine_is_gone(_where(machine, pod), machines, now)
     )
@@ -79,6 +81,8 @@ def prove_node_termination(
     """
     machine_proof = _machine_is_gone(_where(record.machine, pod), machines, now)
     ended = _reported(record.machine, pod, machines, now)
+    if ended is not None and record.own_vm:
+        ended = ended.model_copy(update={"disk_kept": False})  # The write cache was in the pod's VM.
     if ended is not None and ended.evidence is TerminationEvidence.NEVER_STARTED and has_run(record):
         # It has run before, and the container runtime failed to start it again.
         ended = ended.model_copy(update={"evidence": TerminationEvidence.CONTAINER_TERMINATED})
@@ -91,7 +95,8 @@ def prove_node_termination(
         return machine_proof
     had_gap = watched_since is None or watched_since > record.planned_at
     waited = machine_proof is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
-    ended = ended.model_copy(update={"unseen": had_gap and _may_hide_a_start(ended) and not waited})
+    only_staged = pod.is_staging and ended.never_ran is not NeverRan.STAGE_FAILED
+    ended = ended.model_copy(update={"unseen": had_gap and _may_hide_a_start(ended) and not (waited or only_staged)})
     return machine_proof if ended.unseen and machine_proof is not None else ended
 
 
@@ -190,6 +195,12 @@ def _staging_failed(pod: PodView, now: datetime) -> Ended | None:
     return _by_report(TerminationEvidence.NEVER_STARTED, staged, now, never_ran=NeverRan.STAGE_FAILED)
 
 
+def _staging_pod_finished(pod: PodView, now: datetime) -> Ended | None:
+    if pod.has_finished_staging:
+        return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now)
+    return _staging_failed(pod, now) or _rejected(pod, now) if pod.is_staging else None
+
+
 def _by_report(
     evidence: TerminationEvidence,
     report: Terminated,
@@ -230,7 +241,7 @@ def _rejected(pod: PodView, now: datetime) -> Ended | None:
     return Ended(
         evidence=TerminationEvidence.NEVER_STARTED,
         at=now,
-        reason=pod.reason or pod.phase,
+        reason=pod.reason or ("StagingPodDeleted" if pod.has_finished_staging else pod.phase),
         message=(pod.message or _failure_of_others(pod))[-MESSAGE_LIMIT:] or None,
     )
 

@@ -45,7 +45,7 @@ def unreported_end(record: NodeRecord, answers: NodeAnswers | None, pod: PodView
     if record.ended is not None or answers is not None:
         return None
     if pod is None:
-        removed = f"Pod {record.name} was removed before the operator saw it terminate."
+        removed = f"Pod {record.pod_name} was removed before the operator saw it terminate."
         return removed if record.pod_uid is not None else None
     return unreported_state(record, pod) if pod.phase in FINAL_PHASES else None
 

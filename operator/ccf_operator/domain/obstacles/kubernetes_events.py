@@ -80,7 +80,7 @@ class EventProblem:
 
 def is_stuck(pod: PodView) -> bool:
     """Return whether only Events can show why a pod does not start."""
-    return not pod.deleting and pod_state(pod) in _STUCK
+    return not pod.deleting and not pod.is_gated and pod_state(pod) in _STUCK
 
 
 def is_unbound(claim: ClaimView) -> bool:

@@ -9,6 +9,7 @@ from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
+from ccf_operator.api.pod_settings import UserAssignment
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
@@ -18,6 +19,7 @@ from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes import unresponsive
+from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
@@ -30,6 +32,7 @@ from ccf_operator.domain.nodes.volume_use import (
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.model import names
 
 NORMAL_WAITING_REASONS = frozenset({"PodInitializing", "ContainerCreating"})
 """Waiting reasons of a container that is starting normally."""
@@ -211,7 +214,7 @@ def _out_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for record in status.nodes:
         matters = status.service.public_key is None or record.node_id in configured
         if matters and record.ended is not None and record.ended.out_of_memory:
-            killed.append(f"Pod {record.name}")
+            killed.append(f"Pod {record.pod_name}")
     for candidate in attempt.candidates if attempt is not None and choosing else ():
         if candidate.out_of_memory:
             killed.append(f"PersistentVolumeClaim {candidate.volume}")
@@ -235,6 +238,9 @@ def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for record in unregistered_joiners(context.status.live_nodes(), context.now):
         message = describe_unregistered(context.observation, record)
         yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, message)
+    for record in joiners_without_record(context.status.live_nodes(), context.now):
+        reason, message = ObstacleReason.NAME_DOES_NOT_RESOLVE, describe_missing_record(context.observation, record)
+        yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", reason, message)
 
 
 def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -344,6 +350,21 @@ def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
         )
 
 
+def _user_not_assigned(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield an obstacle if the platform assigned no user to a pod, or a user that does not own the volumes."""
+    if context.spec.pods.user_assignment is not UserAssignment.PLATFORM:
+        return
+    users, owner = {pod.run_as_user for pod in context.observation.pods.values()}, context.status.run_as_user
+    if None in users:
+        message = "spec.pods.userAssignment is Platform, but the cluster assigned no user ID to the pods."
+    elif owner is not None and (others := [user for user in users if user is not None and user != owner]):
+        message = f"The cluster assigned user {min(others)}, but the files on the volumes belong to user {owner}."
+    else:
+        return
+    about = f"CCFNetwork {context.name}"
+    yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.USER_NOT_ASSIGNED, message)
+
+
 def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield an obstacle for each PVC whose annotation or volume a later release wrote."""
     for name, message in newer_formats(context).items():
@@ -351,12 +372,21 @@ def _newer_formats(context: ReadOnlyContext) -> Iterator[Obstacle]:
         yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.NEWER_FORMAT, message)
 
 
+def _security_policy(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield an obstacle if the policy's ConfigMap is unusable. A new network reports that as `InputsMissing`."""
+    confidential, problem = context.spec.confidential, context.observation.inputs.policy.problem
+    if confidential is not None and problem and context.status.service.public_key is not None:
+        about = f"ConfigMap {confidential.security_policy.config_map_key_ref.name}"
+        yield _obstacle(context.now, ObstacleSource.API_SERVER, about, ObstacleReason.SECURITY_POLICY_UNUSABLE, problem)
+
+
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Yield the network's pods that should start. Scrubbers are left out, because nothing waits for them."""
     stopped = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
     for pod in context.observation.pods.values():
         is_scrubber = kind_of(pod) in (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
-        if pod.owner_uid == context.uid and not pod.deleting and pod.name not in stopped and not is_scrubber:
+        is_stopped = names.node_of_pod(pod.name) in stopped
+        if pod.owner_uid == context.uid and not pod.deleting and not is_stopped and not is_scrubber:
             yield pod
 
 
@@ -377,5 +407,7 @@ _SOURCES = (
     _full_backfills,
     _nodes_without_space,
     _other_user,
+    _user_not_assigned,
     _newer_formats,
+    _security_policy,
 )

@@ -55,6 +55,11 @@ def _from_attempt(phase: Phase, reason: Reason) -> Rule:
     return Rule(phase, reason, lambda f: f.attempt.reason is reason)
 
 
+def _from_hold(phase: Phase, reason: Reason) -> Rule:
+    """Return the rule for a reason that `protection.opening_hold` has recorded in `status.openingHold`."""
+    return Rule(phase, reason, lambda f: f.status.opening_hold == reason)
+
+
 RULES = (
     _when(
         _always,
@@ -102,7 +107,11 @@ RULES = (
     ),
     _when(
         lambda f: f.is_attempt_in(AttemptPhase.JOINING),
-        Rule(Phase.RECOVERING, Reason.LOSERS_REMAIN, lambda f: not f.awaited_joiners and bool(f.remaining_losers)),
+        _from_hold(Phase.BLOCKED, Reason.PLATFORM_MISMATCH),
+        _from_hold(Phase.BLOCKED, Reason.LEDGER_NOT_ON_VOLUME),
+        Rule(Phase.RECOVERING, Reason.JOINING, lambda f: bool(f.awaited_joiners)),
+        Rule(Phase.RECOVERING, Reason.LOSERS_REMAIN, lambda f: bool(f.remaining_losers)),
+        _from_hold(Phase.RECOVERING, Reason.CHECKING_NODES),
         Rule(Phase.RECOVERING, Reason.JOINING),
     ),
     _when(
@@ -128,7 +137,10 @@ RULES = (
         Rule(Phase.BLOCKED, Reason.LOST_BEFORE_OPEN, lambda f: f.verdict is Verdict.LOST),
         Rule(UNCHANGED, Reason.OPERATOR_ISOLATED, lambda f: f.verdict is Verdict.SUSPECTED and f.is_operator_isolated),
         Rule(UNCHANGED, Reason.QUORUM_SUSPECTED, lambda f: f.verdict is Verdict.SUSPECTED),
+        _from_hold(Phase.BLOCKED, Reason.PLATFORM_MISMATCH),
+        _from_hold(Phase.BLOCKED, Reason.LEDGER_NOT_ON_VOLUME),
         Rule(Phase.CREATING, Reason.JOINING, lambda f: f.joined_nodes < f.context.spec.nodes),
+        _from_hold(Phase.CREATING, Reason.CHECKING_NODES),
         Rule(Phase.AWAITING_OPEN, Reason.MEMBERS_MUST_OPEN),
     ),
     # A service that has been opened.

@@ -38,10 +38,12 @@ from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     commands_for,
-    join_sentences,
     listed,
+    with_next_step,
 )
 from ccf_operator.domain.presentation.obstacles import add_obstacles
+from ccf_operator.domain.presentation.placement_summary import PlacementReason, summarize_placement
+from ccf_operator.domain.presentation.platform_summary import PlatformReason, summarize_platform
 from ccf_operator.domain.presentation.reasons import Health, health_of
 from ccf_operator.domain.presentation.version_summary import VersionReason, summarize_version
 from ccf_operator.domain.presentation.volume_summary import (
@@ -52,8 +54,14 @@ from ccf_operator.domain.presentation.volume_summary import (
     summarize_expansion,
     summarize_filling,
 )
+from ccf_operator.domain.presentation.write_check_summary import (
+    LEDGER_UNCHECKED,
+    summarize_missing,
+    summarize_unchecked,
+)
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
 
@@ -78,6 +86,8 @@ class ConditionType(StrEnum):
     VOLUME_FILLING = "VolumeFilling"
     VOLUMES_EXPANDING = "VolumesExpanding"
     VERSION_OUTDATED = "VersionOutdated"
+    FAILURE_TOLERANT = "FailureTolerant"
+    SEV_SNP_REPORTED = "SevSnpReported"
     OPERATOR_MEMBER_USABLE = "OperatorMemberUsable"
 
 
@@ -125,12 +135,16 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         ConditionType.RECOVERABLE,
         "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
         "policy is Delete. The other reasons report damaged or incomplete ledgers, or "
-        "[objects that are being deleted](../runbooks/volumes-at-risk.md).",
+        "[objects that are being deleted](../runbooks/volumes-at-risk.md). Unknown means that the operator has not "
+        "confirmed that the writes of a node with a RuntimeClass "
+        "[reach its volume](../runbooks/protection-missing.md).",
         _code_list(
             "VolumesPresent",
             "VolumesDieWithClaims",
             "LedgersDamaged",
             "LedgersIncomplete",
+            Reason.LEDGER_NOT_ON_VOLUME,
+            LEDGER_UNCHECKED,
             *(reason for reason in DeletionReason if reason is not DeletionReason.OTHER),
             "NotOpenYet",
         ),
@@ -173,7 +187,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.VOLUMES_EXPANDING,
         "Volumes are expanding to `spec.storage.size`. If Kubernetes refuses the expansion, the condition is False "
-        "with the reason `Refused`.",
+        "with the reason `Refused`. `Oversized` means that PVCs request more than that size.",
         _code_list(*ExpansionReason),
     ),
     ConditionMeaning(
@@ -181,6 +195,20 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         f"A node runs a [release of CCF](versions.md#which-release) that is out of support or older than "
         f"{OLDEST_RECOMMENDED}. This is only a warning: it does not affect `Ready`, kstatus or Argo CD health.",
         _code_list(*Advisory, *VersionReason),
+    ),
+    ConditionMeaning(
+        ConditionType.FAILURE_TOLERANT,
+        "A quorum remains after the loss of any one Kubernetes node, and of any one zone. Unknown means that the "
+        "service is not running, or that the operator does not know the zones. If the condition is False, see the "
+        "[runbook](../runbooks/placement-at-risk.md). It does not affect `Ready`, kstatus or Argo CD health.",
+        _code_list(*PlacementReason),
+    ),
+    ConditionMeaning(
+        ConditionType.SEV_SNP_REPORTED,
+        "Every running node names SEV-SNP in its attestation report. The operator does not verify the reports. "
+        "`PlatformMismatch` means that the spec asks for SEV-SNP, but "
+        "[a node lacks it](../runbooks/protection-missing.md). For an open service, this is only a warning.",
+        _code_list(*PlatformReason),
     ),
     ConditionMeaning(
         ConditionType.OPERATOR_MEMBER_USABLE,
@@ -210,6 +238,8 @@ def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> l
         ConditionType.VOLUME_FILLING: summarize_filling(context),
         ConditionType.VOLUMES_EXPANDING: summarize_expansion(context),
         ConditionType.VERSION_OUTDATED: summarize_version(oldest_version(context)),
+        ConditionType.FAILURE_TOLERANT: summarize_placement(context),
+        ConditionType.SEV_SNP_REPORTED: summarize_platform(context),
     }
     found = [_condition(context.observation, kind, before.get(kind), state) for kind, state in states.items()]
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))
@@ -241,7 +271,7 @@ def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
     message = join_sentences(message, describe_backfills(status))
     served = message if running else status.message
     health = _health(status, missing=missing)
-    waiting = ConditionState(True, reason, join_sentences(served, status.next_step))
+    waiting = ConditionState(True, reason, with_next_step(served, status.next_step))
     return {
         ConditionType.READY: ConditionState(running and not missing, reason, served),
         ConditionType.RECONCILING: waiting if health in (Health.WORKS, Health.MEMBERS) else _INACTIVE,
@@ -393,6 +423,8 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     status = context.status
     if deletion is not None:
         return ConditionState(False, deletion.reason.value, deletion.message)
+    if (missing := summarize_missing(context)) is not None:
+        return missing
     if status.service.opened_at is None:
         return ConditionState(False, "NotOpenYet", "The service has never been opened.")
     nodes = status.configuration.nodes if status.configuration is not None else []
@@ -411,6 +443,8 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if incomplete := sorted(set(volumes) & incomplete_volumes(status)):
         message = f"The start of the ledger is missing on {listed('volume', incomplete)}."
         return ConditionState(False, "LedgersIncomplete", describe_backfills(status) or message)
+    if (unchecked := summarize_unchecked(context)) is not None:
+        return unchecked
     not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
     if not_retained:
         return ConditionState(

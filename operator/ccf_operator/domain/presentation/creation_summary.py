@@ -6,7 +6,9 @@ from collections.abc import Iterable
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.domain.cluster.pod_release import hinders_recreation
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.deleted_claims import claims_to_recreate
 from ccf_operator.domain.membership.first_node import may_have_served
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unreported import unreported_end
@@ -19,9 +21,11 @@ from ccf_operator.domain.presentation.message import (
     commands_for,
     for_members,
     for_person,
-    join_sentences,
+    listed,
+    optional,
 )
 from ccf_operator.domain.presentation.network_advice import check_node_network
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.presentation.silent_nodes_advice import (
     advise_on_silent_nodes,
     check_network_before_ending,
@@ -32,6 +36,7 @@ from ccf_operator.domain.presentation.silent_nodes_advice import (
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.restore.from_backup import describe_restore
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import labels, names
 from ccf_operator.model.command_lines import kubectl_command
 
@@ -158,8 +163,11 @@ def _recreate_network(
     """Advise recreating the network without deleting its volumes.
 
     The volumes may hold committed transactions, because the members may have opened the service, and clients may have
-    used it, while the operator was not running.
+    used it, while the operator was not running. A new network finds them only by their PVCs, so deleted PVCs must be
+    recreated first.
     """
+    if deleted := [volume.name for volume, _ in claims_to_recreate(context)]:
+        return _wait_for_claims(context, deleted)
     delete = commands_for(context).kubectl("delete", "ccf", context.name)
     corrected = " with a higher spec.pods.resources.limits.memory" if out_of_memory else ""
     create = Step(
@@ -169,6 +177,26 @@ def _recreate_network(
     return for_person(ActionKind.RECREATE_NETWORK, Step(instruction, delete), create, command=delete)
 
 
+def _wait_for_claims(context: ReadOnlyContext, volumes: list[str]) -> Message:
+    """Advise keeping the network until the operator has recreated these PVCs, and removing what prevents that."""
+    keep = Step(
+        f"Do not delete the CCFNetwork until the operator has recreated {listed('PVC', volumes)}. A new network cannot "
+        "find a ledger that has no PVC, and would start an empty service."
+    )
+    pods = [
+        (record, pod)
+        for record in context.status.live_nodes()
+        if (pod := context.pod(record)) is not None and hinders_recreation(context.observation, pod)
+    ]
+    if in_use := [pod.name for _, pod in pods if not pod.deleting]:
+        delete = commands_for(context).delete_pods(in_use)
+        text = "Kubernetes removes a PVC only after its pod is gone. Only if the service cannot continue, run:"
+        return for_person(ActionKind.END_NODES, keep, Step(text, delete), targets=in_use, command=delete)
+    if pods:
+        return release_machines(context, [record for record, _ in pods]).preceded_by(keep)
+    return (advise_on_obstacles(context.status.obstacles, context.namespace) or optional()).preceded_by(keep)
+
+
 def _describe_wait(context: ReadOnlyContext, service: ServiceView, record: NodeRecord | None) -> str:
     if record is None:
         return "The operator is preparing the next node."
@@ -176,11 +204,11 @@ def _describe_wait(context: ReadOnlyContext, service: ServiceView, record: NodeR
     if pod is None:
         return f"Node {record.name} is being created."
     if pod.unschedulable:
-        return f"Pod {record.name} cannot be scheduled: {pod.unschedulable}"
+        return f"Pod {pod.name} cannot be scheduled: {pod.unschedulable}"
     container = pod.ccf if pod.stage.terminated is not None else pod.stage
     if container.waiting_reason not in (None, "PodInitializing", "ContainerCreating"):
         detail = f": {container.waiting_message}" if container.waiting_message else "."
-        return f"Pod {record.name} cannot start ({container.waiting_reason}){detail}"
+        return f"Pod {pod.name} cannot start ({container.waiting_reason}){detail}"
     return describe_problems(context, [record], service) or f"Node {record.name} is starting."
 
 

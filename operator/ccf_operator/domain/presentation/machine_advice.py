@@ -24,6 +24,7 @@ from ccf_operator.model.command_lines import kubectl_command
 
 LIST_CONTAINERS = "crictl ps --name ccf"
 """The command that lists the running CCF containers on a Kubernetes node."""
+LIST_WITH_STAGING = "crictl ps --name 'ccf|stage'"
 
 
 def _taint(effect: str) -> str:
@@ -49,9 +50,8 @@ def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
     delete the pods, the advice is about that refusal instead.
     """
     nodes = [record for record in records if may_be_running(record)]
-    refused = {
-        r.name for r in nodes if r.stop is not None and context.observation.refusal(DeletePod, of=r.name) is not None
-    }
+    stopping = (record.pod_name for record in nodes if record.stop is not None)
+    refused = {pod for pod in stopping if context.observation.refusal(DeletePod, of=pod) is not None}
     return advise_on_obstacles(obstacles_of(context.status.obstacles, refused), context.namespace) or for_person(
         ActionKind.RELEASE_MACHINES, *advise_on_machines(context, nodes), targets=[one.name for one in nodes]
     )
@@ -109,7 +109,8 @@ def _check_containers(nodes: Sequence[NodeRecord]) -> Step:
     names = [record.name for record in nodes]
     machines = sorted({record.machine.name for record in nodes if record.machine is not None})
     where = listed("Kubernetes node", machines) if machines else "the Kubernetes node that hosted each pod"
-    return Step(f"{listed('Node', names)} may still be running. To check, run this on {where}:", LIST_CONTAINERS)
+    command = LIST_WITH_STAGING if any(record.pod_name != record.name for record in nodes) else LIST_CONTAINERS
+    return Step(f"{listed('Node', names)} may still be running. To check, run this on {where}:", command)
 
 
 def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:

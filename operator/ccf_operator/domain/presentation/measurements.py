@@ -17,6 +17,7 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
+from ccf_operator.domain.placement.outlook import is_required, placement_outlook
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 
@@ -30,7 +31,12 @@ METRICS: Mapping[str, str] = {
     "ccf_network_nodes_serving": "Number of nodes that serve clients",
     "ccf_network_recoveries": "Number of disaster recoveries that the network has completed",
     "ccf_network_tolerated_volume_losses": "Number of additional Kubernetes nodes that can be lost with their volumes "
-    "before a recovery requires approval. A negative value means that a recovery would already require approval",
+    "before a recovery requires approval. A negative value means that a recovery would already require approval. "
+    "Absent with spec.confidential, where every recovery requires approval",
+    "ccf_network_survives_loss": "Whether a quorum remains after the loss of any one failure domain. The label domain "
+    "is host or zone. Absent if unknown",
+    "ccf_network_survival_expected": "Whether the spec requires the network to survive the loss of any one failure "
+    "domain, or the cluster allows a placement that does",
     "ccf_network_committed_view": "View of the highest TxID that the operator has seen committed",
     "ccf_network_committed_seqno": "Sequence number of the highest TxID that the operator has seen committed",
     "ccf_network_committed_timestamp_seconds": "Unix time at which the operator saw the highest committed TxID",
@@ -74,8 +80,9 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
     yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
     yield Sample("ccf_network_nodes_serving", sum(it.serves_complete_ledger for it in status.nodes))
     yield Sample("ccf_network_recoveries", status.recoveries)
-    if (tolerated := tolerated_volume_losses(context)) is not None:
+    if context.spec.confidential is None and (tolerated := tolerated_volume_losses(context)) is not None:
         yield Sample("ccf_network_tolerated_volume_losses", tolerated)
+    yield from _survival(context)
     if (mark := status.high_water_mark) is not None:
         committed = mark.tx_id
         yield Sample("ccf_network_committed_view", committed.view)
@@ -102,6 +109,17 @@ def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | N
 def _state(metric: str, value: float, /, **labels: str) -> Sample:
     """Return a cached sample. Most samples describe states and are identical across networks, which share them."""
     return Sample(metric, value, labels)
+
+
+def _survival(context: ReadOnlyContext) -> Iterator[Sample]:
+    outlook = placement_outlook(context)
+    if outlook is None:
+        return
+    for domain, exposure in outlook.exposures.items():
+        if exposure.survives is not None:
+            expected = exposure.survives or bool(exposure.movable) or is_required(context.spec, domain)
+            yield _state("ccf_network_survives_loss", exposure.survives, domain=domain.lower())
+            yield _state("ccf_network_survival_expected", expected, domain=domain.lower())
 
 
 def _commit_lag(context: ReadOnlyContext) -> int | None:

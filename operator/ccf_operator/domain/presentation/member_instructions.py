@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ccf_operator.api.governance_status import GovernanceStatus, ProposalStatus, SharesStatus
-from ccf_operator.domain.presentation.message import Step, join_sentences
+from ccf_operator.domain.presentation.message import Step
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import NetworkCommands
 
 _SHORT = 8

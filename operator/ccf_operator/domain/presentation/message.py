@@ -13,6 +13,7 @@ from typing import NamedTuple
 from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import NetworkCommands
 
 
@@ -47,13 +48,13 @@ class Message:
         return "\n".join(map(str, self.steps))
 
     def __str__(self) -> str:
-        return join_sentences(self.problem, self.next_step)
+        return with_next_step(self.problem, self.next_step)
 
     def with_details(self, *details: str | None) -> Message:
         """Append the details to the problem, except those that are empty or that it already contains."""
         problem = self.problem
         for detail in details:
-            if detail and detail not in problem:
+            if detail and detail.strip() not in problem:
                 problem = join_sentences(problem, detail)
         return replace(self, problem=problem)
 
@@ -78,17 +79,9 @@ class ConditionState(NamedTuple):
     message: str = ""
 
 
-def join_sentences(*parts: str | None) -> str:
-    """Join the parts that are not empty with a space.
-
-    A part may end with quoted text from Kubernetes or CCF that has no period. It gets one if another part follows.
-    """
-    text = ""
-    for part in filter(None, parts):
-        if text:
-            text += " " if text.endswith((".", "?", "!", "…")) else ". "
-        text += part
-    return text
+def with_next_step(problem: str, next_step: str) -> str:
+    """Append the next step to a problem. The step gets no final period, because it can end with a command."""
+    return f"{join_sentences(problem)} {next_step}".lstrip() if next_step else problem
 
 
 def listed(noun: str, names: Sequence[str]) -> str:

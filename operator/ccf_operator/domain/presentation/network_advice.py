@@ -12,6 +12,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.known_to_primary import join_host, join_port
 from ccf_operator.domain.nodes.operator_isolation import reaches_nobody
+from ccf_operator.domain.nodes.published_names import suffixes_in_use
 from ccf_operator.domain.observation import Observation, OperatorView, Resolution
 from ccf_operator.domain.presentation.message import Step
 from ccf_operator.model import names
@@ -48,19 +49,41 @@ def check_node_network(observation: Observation) -> list[Step]:
 
 
 def check_node_names(observation: Observation, joiners: Collection[NodeRecord]) -> list[Step]:
-    """Return the checks for joiners that cannot reach their join target.
+    """Return the checks for joiners that cannot reach their join target, or that lack their own DNS record.
 
-    If the configured cluster domain may be wrong, the check for that comes first.
+    The checks for the DNS suffix and for the configured cluster domain come first, if they apply.
     """
     ports = sorted({str(names.NODE_PORT), *(join_port(record) for record in joiners)})
+    in_cluster = [record for record in joiners if _asks_cluster_dns(observation, record)]
     return [
-        *_check_cluster_domain(observation, joiners),
+        *_check_dns_suffix(observation, joiners),
+        *(_check_cluster_domain(observation, in_cluster) if in_cluster else ()),
         Step(f"Check the endpoints of Service {names.nodes_service(observation.name)}:", _endpoints(observation)),
         Step(
             f"Check that NetworkPolicies let the nodes reach DNS, and one another on ports {' and '.join(ports)}:",
             _policies(observation.namespace),
         ),
     ]
+
+
+def _asks_cluster_dns(observation: Observation, joiner: NodeRecord) -> bool:
+    """Return whether a joiner's request is missing, and its target publishes a name in cluster DNS."""
+    target = observation.status.node(joiner.join_target or "")
+    return joiner.unregistered_since is not None and (target is None or target.dns_suffix is None)
+
+
+def _check_dns_suffix(observation: Observation, joiners: Collection[NodeRecord]) -> list[Step]:
+    involved = {name for record in joiners for name in (record.name, record.join_target)}
+    if suffixes := suffixes_in_use(record for record in observation.status.nodes if record.name in involved):
+        service = names.nodes_service(observation.name)
+        text = (
+            f"Check that external-dns manages {' and '.join(suffixes)}, and that the nodes and the operator can "
+            f"resolve names there. external-dns reads the annotations of Service {service}:"
+        )
+        return [Step(text, kubectl_command("describe", "service", service, namespace=observation.namespace))]
+    if any(record.own_vm for record in joiners):
+        return [Step("Confidential pods have no cluster DNS by default. The nodes must start with spec.dnsSuffix.")]
+    return []
 
 
 def _check_cluster_domain(observation: Observation, joiners: Collection[NodeRecord]) -> list[Step]:

@@ -16,7 +16,7 @@ from ccf_operator.model.command_lines import kubectl_command
 _NAME_PATTERNS = {
     "webhook": re.compile(r"""webhook ["'`]([^"'`\s]+)["'`]"""),
     "policy": re.compile(r"""ValidatingAdmissionPolicy ["'`]([^"'`\s]+)["'`]"""),
-    "quota": re.compile(r"""exceeded quota: ([^,\s]+)"""),
+    "quota": re.compile(r"""(?:exceeded|failed|unknown for) quota: ([^,:\s]+)"""),
     "image": re.compile(r"""image ["'`]([^"'`\s]+)["'`]"""),
     "missing": re.compile(r"""((?:configmap|secret|persistentvolumeclaim|serviceaccount)s? ["'`][^"'`]+["'`])"""),
     "storageclass": re.compile(r"""(?i)storageclass(?:\.storage\.k8s\.io)? ["'`]([^"'`\s]+)["'`]"""),
@@ -89,15 +89,62 @@ ADVICE: tuple[Advice, ...] = (
         _API,
         ObstacleReason.POD_SECURITY,
         "The pod violates the Pod Security level that the namespace enforces.",
-        "Correct spec.pods, or change the Pod Security label of the namespace. To see the labels, run:",
+        "Correct spec.pods, or change the Pod Security label of the namespace. The node pods of a confidential "
+        "network need the level baseline. To see the labels, run:",
         kubectl_command("get", "namespace", "{namespace}", "--show-labels"),
     ),
     Advice(
         _API,
         ObstacleReason.QUOTA_EXCEEDED,
-        "The object would exceed a ResourceQuota.",
-        "Raise the quota, or free resources that count against it. To see its usage, run:",
+        "The object would exceed a ResourceQuota, or lacks a request or a limit that the quota requires.",
+        "Raise the quota, or free resources that count against it. If the quota requires a request or a limit, set it "
+        "in spec.pods.resources. To see the quota and its usage, run:",
         _in_namespace("describe", "resourcequota", "{quota}"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.LIMIT_RANGE_VIOLATED,
+        "The resources of a pod or the size of a PVC are outside the bounds of a LimitRange.",
+        "Change the LimitRange, or the network's spec.pods.resources for a node, spec.pods.helperResources for a "
+        "helper pod, or spec.storage.size for a PVC. To see the bounds, run:",
+        _in_namespace("describe", "limitrange"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.SECURITY_CONTEXT_CONSTRAINTS,
+        "No OpenShift security context constraint (SCC) that the pod may use allows its settings.",
+        "For a new network, set spec.pods.userAssignment: Platform, so that OpenShift assigns the user ID. An existing "
+        "service must keep the user ID in status.runAsUser, so let the pod's ServiceAccount use an SCC that allows "
+        "it. Also check the other security settings in spec.pods. To see the IDs that the namespace allows, run:",
+        kubectl_command("describe", "namespace", "{namespace}"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.SERVICE_ACCOUNT_MISSING,
+        "The pod's ServiceAccount does not exist.",
+        "Create the ServiceAccount, or correct serviceAccountName in spec.pods or in the backup location. To list the "
+        "ServiceAccounts, run:",
+        _in_namespace("get", "serviceaccount"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.PRIORITY_CLASS_MISSING,
+        "The pod's PriorityClass does not exist.",
+        "Create the PriorityClass, or correct spec.pods.priorityClassName. To list the classes, run:",
+        kubectl_command("get", "priorityclass"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.RUNTIME_CLASS_MISSING,
+        "The pod's RuntimeClass does not exist.",
+        "Create the RuntimeClass, or correct spec.pods.runtimeClassName. To list the classes, run:",
+        kubectl_command("get", "runtimeclass"),
+    ),
+    Advice(
+        _API,
+        ObstacleReason.ADMISSION_PLUGIN_DENIED,
+        "Another admission plugin of the API server rejected the object.",
+        "Correct the setting that the API server rejects, or ask your cluster administrator to allow {object}.",
     ),
     Advice(
         _API,
@@ -110,6 +157,13 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _API,
+        ObstacleReason.IPV4_UNAVAILABLE,
+        "The cluster has no IPv4 range for Services.",
+        "CCF nodes listen and connect only over IPv4, so they cannot run on an IPv6-only cluster. Create the network "
+        "on an IPv4 or dual-stack cluster.",
+    ),
+    Advice(
+        _API,
         ObstacleReason.NAMESPACE_TERMINATING,
         "The namespace is being deleted, so nothing can be created in it.",
         "Check what keeps the namespace in the Terminating phase:",
@@ -118,9 +172,9 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _API,
         ObstacleReason.FORBIDDEN,
-        "The operator lacks an RBAC permission, or an admission plugin forbids the request.",
-        "Grant the missing permission by upgrading the operator's Helm release, or correct what the admission plugin "
-        "forbids.",
+        "The operator lacks an RBAC permission.",
+        "Grant the missing RBAC permission by upgrading the operator's Helm release. If the chart value "
+        "watchNamespaces is set, it must include {namespace}.",
     ),
     Advice(
         _API,
@@ -149,6 +203,13 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _API,
+        ObstacleReason.NAME_TAKEN,
+        "An object with the same name belongs to another owner.",
+        "The operator does not change {object}. Check who uses it, and delete it if it is no longer needed:",
+        _in_namespace("get", "{kind}", "{name}", "-o", "yaml"),
+    ),
+    Advice(
+        _API,
         ObstacleReason.CONFLICT,
         "Another client keeps changing the object.",
         "Find out which client changes {object}:",
@@ -158,7 +219,8 @@ ADVICE: tuple[Advice, ...] = (
         _API,
         ObstacleReason.INVALID,
         "The API server rejects the object as invalid.",
-        "Correct the spec field that the obstacle names.",
+        "Correct the spec field that the obstacle names. If it names a resource limit that you did not set, that limit "
+        "is the default of a LimitRange. Set your own in spec.pods.resources.",
     ),
     Advice(
         _API,
@@ -171,6 +233,13 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.NOT_RENDERABLE,
         "The operator cannot build the object from the spec and its inputs.",
         "Correct the spec or the objects that it refers to.",
+    ),
+    Advice(
+        _API,
+        ObstacleReason.SECURITY_POLICY_UNUSABLE,
+        "The ConfigMap in `spec.confidential.securityPolicy` is missing or invalid, or differs from `hostData`. No new "
+        "revision can start. Running nodes continue, and replacements and recoveries use the operator's saved copy.",
+        "Create or correct {object}, or correct spec.confidential.securityPolicy.",
     ),
     Advice(
         _API,
@@ -340,6 +409,15 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _STORAGE,
+        ObstacleReason.USER_NOT_ASSIGNED,
+        "`spec.pods.userAssignment` is `Platform`, but the cluster assigned no user ID, or one that does not own the "
+        "files on the volumes.",
+        "Correct the user ID range of the namespace. Otherwise, set spec.pods.userAssignment to Fixed, and "
+        "spec.pods.runAsUser to the value of status.runAsUser if it has one:",
+        _in_namespace("edit", "{kind}", "{name}"),
+    ),
+    Advice(
+        _STORAGE,
         ObstacleReason.NEWER_FORMAT,
         "A later release of the operator wrote the volume, or the annotation of its PVC. The operator does not "
         "overwrite it or give the volume to a joiner, and a recovery requires approval.",
@@ -399,7 +477,8 @@ ADVICE: tuple[Advice, ...] = (
         _NETWORK,
         ObstacleReason.NAME_DOES_NOT_RESOLVE,
         "The DNS name of a node does not resolve.",
-        "Check that cluster DNS works, and that the chart value clusterDomain matches the cluster domain.",
+        "Check that cluster DNS works, and that the chart value clusterDomain matches the cluster domain. If "
+        "spec.dnsSuffix is set, check that external-dns manages that zone and that the operator can resolve it.",
     ),
     Advice(
         _NETWORK,

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from datetime import datetime
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
 from ccf_operator.domain.presentation.message import (
     Message,
-    join_sentences,
+    with_next_step,
 )
 from ccf_operator.domain.presentation.obstacle_advice import step_for
+from ccf_operator.domain.sentences import join_sentences
 
 SHOWN = 2
 """How many obstacles a message describes. The others are counted."""
@@ -42,7 +44,8 @@ def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
 
     Comparing text is safe here, because the result affects only the wording and no decision.
     """
-    return join_sentences(message, describe_obstacles([one for one in obstacles if one.message not in message]))
+    new = [one for one in obstacles if one.message.strip() not in message]
+    return join_sentences(message, describe_obstacles(new)) if new else message
 
 
 def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) -> Attempt:
@@ -55,6 +58,15 @@ def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) ->
         else:
             candidates.append(candidate)
     return attempt.model_copy(update={"message": add_obstacles(attempt.message, obstacles), "candidates": candidates})
+
+
+def explain_refusal(about: str, namespace: str, reason: ObstacleReason, message: str, now: datetime) -> str:
+    """Return the API server's message with its reason and the advice, for a status that has no list of obstacles.
+
+    `about` is the rejected object, as `Kind name`.
+    """
+    obstacle = Obstacle(source=ObstacleSource.API_SERVER, object=about, reason=reason, message=message, since=now)
+    return with_next_step(f"{reason}: {shorten(message)}", str(step_for(obstacle, namespace)))
 
 
 def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> Message | None:

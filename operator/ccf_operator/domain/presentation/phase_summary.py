@@ -14,13 +14,16 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.network_deletion import helpers_holding_claims
 from ccf_operator.domain.nodes.operator_isolation import describe_isolation
 from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.phase.rules import PhaseState
 from ccf_operator.domain.presentation import (
     creation_summary,
+    hold_summary,
     image_summary,
+    platform_summary,
     recovered_summary,
     recovery_summary,
     restore_summary,
@@ -34,6 +37,7 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
+from ccf_operator.domain.presentation.write_check_summary import describe_unchecked, ledger_not_on_volume
 
 DELETING = "The operator is terminating the nodes. The volumes are kept."
 
@@ -74,6 +78,12 @@ def _describe_reason(state: PhaseState) -> Message:
             return image_summary.image_refused(context, facts.image_refusal)
         case Reason.OPERATOR_ISOLATED:
             return _operator_isolated(context)
+        case Reason.CHECKING_NODES:
+            return hold_summary.checking_nodes()
+        case Reason.PLATFORM_MISMATCH:
+            return platform_summary.platform_mismatch(context)
+        case Reason.LEDGER_NOT_ON_VOLUME:
+            return ledger_not_on_volume(context)
 
         case Reason.NAME_TAKEN:
             return creation_summary.name_taken(context.observation)
@@ -95,7 +105,7 @@ def _describe_reason(state: PhaseState) -> Message:
         case Reason.JOINING if state.phase is Phase.CREATING:
             return creation_summary.joining(context, facts.service, facts.joined_nodes)
         case Reason.MEMBERS_MUST_OPEN:
-            return creation_summary.members_must_open(context)
+            return creation_summary.members_must_open(context).with_details(describe_unchecked(context))
 
         case Reason.RUNNING | Reason.ROLLING_OUT | Reason.ROLLOUT_STOPPED | Reason.NODES_MISSING:
             return service_summary.running(context, facts.service, facts.membership)
@@ -147,7 +157,8 @@ def _describe_reason(state: PhaseState) -> Message:
         ):
             assert facts.recovered_service is not None
             assert facts.awaited_step is not None
-            return recovered_summary.awaiting_members(context, facts.recovered_service, facts.awaited_step)
+            message = recovered_summary.awaiting_members(context, facts.recovered_service, facts.awaited_step)
+            return message.with_details(describe_unchecked(context))
         case _:
             assert_never(state.reason)
 
@@ -170,7 +181,10 @@ def _deleted(context: ReadOnlyContext, deletion: Deletion | None) -> Message:
     if not held:
         return add_deletion_advice(message, deletion)
     patch = '{"metadata":{"finalizers":null}}'
-    release = commands_for(context).kubectl("patch", "pod", *held, "--type", "merge", "-p", patch)
+    kubectl, helpers = commands_for(context).kubectl, helpers_holding_claims(context.observation)
+    nodes = [name for name in held if name not in helpers]
+    commands = [kubectl("patch", "pod", *nodes, "--type", "merge", "-p", patch)] if nodes else []
+    release = "\n".join([*commands, kubectl("delete", "pod", *helpers)] if helpers else commands)
     discard = Step("To delete the pods without keeping the ledgers, which cannot be undone, run:", release)
     return message.with_advice(for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy), discard))
 

@@ -36,12 +36,16 @@ class Runbook(StrEnum):
 
     APPROVAL_REQUIRED = "approval-required.md"
     AWAITING_MEMBERS = "awaiting-members.md"
+    BACKUP_FAILING = "backup-failing.md"
+    BACKUP_OVERDUE = "backup-overdue.md"
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     NETWORK_BLOCKED = "network-blocked.md"
     NODES_NOT_STARTING = "nodes-not-starting.md"
     NODES_UNREACHABLE = "nodes-unreachable.md"
     OPERATOR_NOT_WORKING = "operator-not-working.md"
+    PLACEMENT_AT_RISK = "placement-at-risk.md"
+    PROTECTION_MISSING = "protection-missing.md"
     QUORUM_SUSPECTED = "quorum-suspected.md"
     RECOVERY_IN_PROGRESS = "recovery-in-progress.md"
     STATUS_OUTDATED = "status-outdated.md"
@@ -130,6 +134,14 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.CREATING,),
         Health.WORKS,
         "Nodes are joining the new service. The message shows the progress and any failures.",
+        _NO_ACTION,
+    ),
+    Meaning(
+        Reason.CHECKING_NODES,
+        (Phase.CREATING, Phase.RECOVERING),
+        Health.WORKS,
+        "The operator is checking that the nodes report SEV-SNP, if the spec asks for it, and that the writes of nodes "
+        "with a RuntimeClass reach their volumes.",
         _NO_ACTION,
     ),
     Meaning(
@@ -476,6 +488,26 @@ MEANINGS: tuple[Meaning, ...] = (
         "A service that an earlier attempt recovered may have been opened and used, and its ledger is unavailable.",
         "Bring back its volumes, or accept the loss of that service with `kubectl ccf recovery approve`.",
         runbook=Runbook.APPROVAL_REQUIRED,
+    ),
+    Meaning(
+        Reason.PLATFORM_MISMATCH,
+        (Phase.BLOCKED,),
+        Health.PERSON,
+        "The spec asks for SEV-SNP, but a node of the new or recovered service reports another platform or none. The "
+        "operator does not ask the members to open the service.",
+        "Give the pods the SEV-SNP device and replace the service, as `nextStep` shows. To continue without "
+        "protection, set `spec.confidential.allowVirtual`, or remove the SEV-SNP settings.",
+        runbook=Runbook.PROTECTION_MISSING,
+    ),
+    Meaning(
+        Reason.LEDGER_NOT_ON_VOLUME,
+        (Phase.BLOCKED,),
+        Health.PERSON,
+        "A node of the new or recovered service has a RuntimeClass, and its writes do not reach its volume. The "
+        "operator does not ask the members to open the service.",
+        "Remove or change `spec.pods.runtimeClassName` and replace the service, as `nextStep` shows. To accept the "
+        "risk, set `spec.recovery.allowUnverifiedVolumes`.",
+        runbook=Runbook.PROTECTION_MISSING,
     ),
     Meaning(
         Reason.DELETED,

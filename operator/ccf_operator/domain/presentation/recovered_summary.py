@@ -8,6 +8,7 @@ from datetime import datetime
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import expiring_certificates
 from ccf_operator.domain.nodes.liveness import is_running_unheard
@@ -187,7 +188,7 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
                     f"The ledger is recovered up to TxID {context.winner.tx_id}. The members must accept the recovered "
                     "service. There is no time limit."
                 )
-                .with_details(proposals_so_far(governance))
+                .with_details(*describe_backups(restored_backups(context.status)), proposals_so_far(governance))
                 .with_advice(for_members(ActionKind.ACCEPT_SERVICE, *steps, command=commands.plugin("open")))
             )
         case AwaitedStep.RECOVERY_SHARES:

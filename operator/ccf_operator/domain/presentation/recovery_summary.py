@@ -28,7 +28,6 @@ from ccf_operator.domain.presentation.message import (
     decision_step,
     for_decision,
     for_person,
-    join_sentences,
     listed,
     optional,
 )
@@ -41,6 +40,7 @@ from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
+from ccf_operator.domain.sentences import join_sentences
 
 
 def ending_nodes(context: ReadOnlyContext) -> Message:
@@ -170,11 +170,10 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
 
 def advise_on_two_services(context: ReadOnlyContext) -> Message:
     """Offer the choice between the recovered service and the old one, which has returned."""
-    keep_recovered = join_sentences(
-        "If you keep the recovered service, you accept the following loss.",
-        *context.attempt.possible_loss,
-        "To keep the recovered service, run:",
+    loss = join_sentences(
+        "If you keep the recovered service, you accept the following loss.", *context.attempt.possible_loss
     )
+    keep_recovered = f"{loss} To keep the recovered service, run:"
     return for_decision(
         Action.APPROVE,
         Step("Find out which of the two services clients have used since the recovery began."),

@@ -17,11 +17,12 @@ from ccf_operator.domain.presentation.message import (
     commands_for,
     for_members,
     for_person,
-    join_sentences,
 )
 from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
+from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
+from ccf_operator.domain.sentences import join_sentences
 
 
 def describe_rollout(rollout: RolloutStatus | None) -> str:
@@ -51,7 +52,8 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
         return None
     if rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED:
         return _advise_on_failure(context, rollout)
-    if rollout.phase is RolloutPhase.WAITING and awaits_permission(context.status.join_failures, context.spec):
+    is_refused = awaits_permission(context.status.join_failures, context.spec) or awaits_host_data(context)
+    if rollout.phase is RolloutPhase.WAITING and is_refused:
         instructions, action = _action_that_allows(context)
         text = f"The members must allow the code in image {rollout.to.image}. {instructions}"
         propose = commands_for(context).propose({"actions": [action]}, "allow-code.json") if action else None
@@ -66,10 +68,13 @@ def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     The action is None if the operator does not know the measurement or the host data to allow.
     """
     spec, failures = context.spec, context.status.join_failures
+    if spec.host_data is not None and awaits_host_data(context):
+        instructions = f"Propose and vote for add_snp_host_data with the digest of the new policy, {spec.host_data}."
+        return instructions, add_snp_host_data(spec.host_data)
     refused = failures.refused if failures is not None else None
     attested = failures.attested if failures is not None else None
     measurement = attested.snp_measurement if attested is not None else None
-    host_data = attested.host_data if attested is not None else probed_host_data(context)
+    host_data = attested.host_data if attested is not None else spec.host_data or probed_host_data(context)
     allow: Callable[[str], Action]
     if refused is RefusedAttestation.UVM_ENDORSEMENT:
         return "Propose and vote for add_snp_uvm_endorsement with the did, feed and svn of the utility VM.", None

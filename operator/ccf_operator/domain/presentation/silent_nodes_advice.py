@@ -18,6 +18,7 @@ from ccf_operator.domain.membership.known_to_primary import describe_unregistere
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
+from ccf_operator.domain.nodes.published_names import joiners_without_record
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -25,7 +26,6 @@ from ccf_operator.domain.presentation.message import (
     commands_for,
     decision_step,
     for_person,
-    join_sentences,
     listed,
     optional,
 )
@@ -42,6 +42,7 @@ from ccf_operator.domain.quorum.unheard_by_primary import (
     nodes_unheard_by_primary,
     nodes_without_primary,
 )
+from ccf_operator.domain.sentences import join_sentences
 
 
 def describe_problems(
@@ -75,6 +76,7 @@ def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
     silent = [record for record in unresponsive.unresponsive_nodes(living, context.now) if record.stop is None]
     maybe_lost = [record for record in silent if not is_reported_running(context, record)]
     stuck = unregistered_joiners(living, context.now)
+    stuck += [record for record in joiners_without_record(living, context.now) if record not in stuck]
     steps = [
         *(check_operator_network(context, silent) if len(maybe_lost) < len(silent) else ()),
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),

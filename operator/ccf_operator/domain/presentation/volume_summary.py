@@ -8,6 +8,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.expansion import pending_expansions
+from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.scrubbing import is_scrubbed
 from ccf_operator.domain.nodes.volume_use import describe_use, volumes_in_use
@@ -17,9 +18,10 @@ from ccf_operator.domain.presentation.message import (
     Step,
     commands_for,
     for_person,
-    join_sentences,
     listed,
 )
+from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.quantities import readable_size
 
 TRIES_OF_BACKFILL = 3
@@ -41,6 +43,7 @@ class ExpansionReason(StrEnum):
     EXPANDING = "Expanding"
     REFUSED = "Refused"
     FAILED = "Failed"
+    OVERSIZED = "Oversized"
     NONE = "None"
 
 
@@ -116,7 +119,7 @@ def summarize_expansion(context: ReadOnlyContext) -> ConditionState:
     """Return the VolumesExpanding condition, which reports the volumes that are smaller than `spec.storage.size`."""
     pending = pending_expansions(context)
     if not pending:
-        return ConditionState(False, ExpansionReason.NONE, "")
+        return _summarize_oversized(context)
     size = context.spec.storage.size
     for one in pending:
         if one.refusal is not None and not one.refusal.passing:
@@ -130,3 +133,21 @@ def summarize_expansion(context: ReadOnlyContext) -> ConditionState:
             return ConditionState(True, ExpansionReason.FAILED, message)
     growing = listed("PVC", [f"{one.volume} ({one.capacity})" for one in pending])
     return ConditionState(True, ExpansionReason.EXPANDING, f"Kubernetes is expanding {growing} to {size}.")
+
+
+def _summarize_oversized(context: ReadOnlyContext) -> ConditionState:
+    """Return the VolumesExpanding condition when no volume has to grow. It names the PVCs that request too much."""
+    size = context.spec.storage.size
+    if abandoned := [claim.name for claim in abandoned_claims(context)]:
+        problem = f"These unused PVCs request more than {size} and count against quotas: {', '.join(abandoned)}."
+        delete = kubectl_command("delete", "pvc", *abandoned, namespace=context.namespace)
+        step = Step("They were never bound, so they hold no data. To delete them, run:", delete)
+        return ConditionState(False, ExpansionReason.OVERSIZED, str(Message(problem, (step,))))
+    if oversized := oversized_claims(context):
+        claims = ", ".join(f"{one.name} (requests {one.requested}, has {one.capacity})" for one in oversized)
+        message = (
+            f"These PVCs request more than {size}: {claims}. Volumes cannot shrink. To cancel an unfinished expansion, "
+            "set spec.storage.size slightly above what the PVC has."
+        )
+        return ConditionState(False, ExpansionReason.OVERSIZED, message)
+    return ConditionState(False, ExpansionReason.NONE, "")

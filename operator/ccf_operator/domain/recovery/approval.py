@@ -20,13 +20,20 @@ from __future__ import annotations
 from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, Candidate, CandidateResult
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.backup_text import describe_backups
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, assess_ledgers, committed_beside
-from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
+from ccf_operator.domain.recovery.data_loss.assessment import (
+    assess_data_loss,
+    assess_ledgers,
+    committed_beside,
+    doubt_despite_trusted_disks,
+)
+from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.spec_digests import restore_digest
 
 
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
@@ -71,11 +78,12 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
     two_services = attempt.base_attempt is not None and committed_beside(context.status)
     parts = [
         f"The operator is ready to recover the ledger up to {best.tx_id} from volume {best.volume}.",
+        *_restored_backups(context),
         *attempt.possible_loss,
         *_newer_volumes(context),
     ]
     if assessment.loss_possible and not two_services:
-        parts += _advice_on_trusted_disks(attempt)
+        parts += _advice_on_trusted_disks(context)
     if attempt.approval is not None:
         parts.append(f"Decision {attempt.approval.decision} approved a different choice and no longer applies.")
     reason = Reason.TWO_SERVICES if two_services else Reason.APPROVAL_REQUIRED
@@ -83,13 +91,31 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
     return AttemptState(AttemptPhase.AWAITING_APPROVAL, reason, join_sentences(*parts), token)
 
 
-def request_to_discard(uid: str, attempt: Attempt, assessment: LossAssessment) -> AttemptState:
+def request_to_discard(context: ReadOnlyContext, assessment: LossAssessment) -> AttemptState:
     """Return the attempt state that asks an administrator to approve discarding the network of an earlier attempt.
 
     Its message shows what may be lost with that network.
     """
-    message, token = join_sentences(*attempt.possible_loss), choice_token(uid, attempt, assessment)
+    message = join_sentences(*context.attempt.possible_loss, *_restored_backups(context))
+    token = choice_token(context.uid, context.attempt, assessment)
     return AttemptState(AttemptPhase.AWAITING_APPROVAL, Reason.MAY_HAVE_OPENED, message, token)
+
+
+def _restored_backups(context: ReadOnlyContext) -> list[str]:
+    """Describe the backups that the attempt recovers, with a warning if `spec.restore` changed after the adoption.
+
+    These sentences are not part of the possible data loss, so they do not affect the approval token.
+    """
+    adopted = context.status.adopted
+    if adopted is None or not adopted.backups:
+        return []
+    sentences = describe_backups(adopted.backups)
+    if restore_digest(context.spec) not in (None, adopted.restore_digest):
+        sentences.append(
+            "The change to spec.restore after the adoption has no effect. To restore another backup, delete the "
+            "CCFNetwork and create it again."
+        )
+    return sentences
 
 
 def _newer_volumes(context: ReadOnlyContext) -> list[str]:
@@ -101,13 +127,16 @@ def _newer_volumes(context: ReadOnlyContext) -> list[str]:
     return [f"Volume {name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
 
 
-def _advice_on_trusted_disks(attempt: Attempt) -> list[str]:
+def _advice_on_trusted_disks(context: ReadOnlyContext) -> list[str]:
     """Return the advice to set `spec.recovery.trustMachineDisks` if that setting would rule out data loss.
 
     This is the case if data can be missing only because a disk may have dropped writes when its Kubernetes node failed.
-    Otherwise, return an empty list.
+    If the setting cannot help because nodes had their own VM, say so. Otherwise, return an empty list.
     """
-    if assess_ledgers(attempt, lambda _node: None).loss_possible:
+    if_trusted = assess_ledgers(context.attempt, lambda node: doubt_despite_trusted_disks(context.status, node))
+    if if_trusted.has_doubt(DiskDoubt.OWN_VM):
+        return ["Confidential nodes always require this approval, even with spec.recovery.trustMachineDisks."]
+    if if_trusted.loss_possible:
         return []
     return [
         "If these disks keep all writes when their Kubernetes nodes fail, set spec.recovery.trustMachineDisks to true."

@@ -13,7 +13,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod
+from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive
 from ccf_operator.domain.observation import RefusedEffect
@@ -58,9 +58,9 @@ def with_connection_failure(record: NodeRecord, found: Judgement | None, now: da
 
 def refusal_of_node(context: ReadOnlyContext, record: NodeRecord) -> RefusedEffect | None:
     """Return the API server's refusal to create a candidate's pod, or to remove an earlier pod on its volume."""
-    others = (other.name for other in context.status.nodes_on_volume(record.volume) if other is not record)
-    removals = (context.observation.refusal(DeletePod, ReleasePod, of=name) for name in others)
-    return context.observation.refusal(CreateNode, of=record.name) or next(
+    pods = (other.pod_name for other in context.status.nodes_on_volume(record.volume) if other is not record)
+    removals = (context.observation.refusal(DeletePod, ReleasePod, of=pod) for pod in pods)
+    return context.observation.refusal(CreateNode, UngatePod, of=record.name) or next(
         (one for one in removals if one is not None), None
     )
 

@@ -94,5 +94,6 @@ def _needs_pod(candidate: Candidate, record: NodeRecord, pod: PodView | None) ->
     ledger (`candidate.survey`), which shows whether files are left to compare, comes from an earlier node.
     """
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
+    is_staged = is_staged and not (pod is not None and pod.is_staging)  # The node's own pod may run elsewhere.
     is_live = record.ended is None and record.stop is None and record.machine is not None
     return is_staged and is_live and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER

@@ -209,7 +209,7 @@ def is_termination_overdue(context: ReadOnlyContext, candidate: Candidate, recor
 
 def _cannot_be_stopped(observation: Observation, record: NodeRecord) -> bool:
     """Return whether the API server refuses to delete a node's pod, so that the node got no signal to stop."""
-    return record.stop is not None and observation.refusal(DeletePod, of=record.name) is not None
+    return record.stop is not None and observation.refusal(DeletePod, of=record.pod_name) is not None
 
 
 def _waited(attempt: Attempt, now: datetime) -> timedelta:

@@ -22,7 +22,13 @@ from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
-from ccf_operator.domain.quorum.quorum_loss import QuorumLoss, has_lost_majority, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.quorum_loss import (
+    QuorumLoss,
+    has_lost_majority,
+    judge_loss,
+    majority,
+    possible_configurations,
+)
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     id_or_name,
@@ -304,14 +310,21 @@ def are_joiners_settled(context: ReadOnlyContext) -> bool:
 
 
 def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Return the joiners that delay the members' vote, because they have not caught up but may do so soon."""
+    """Return the joiners that delay the members' vote, because they have not caught up but may do so soon.
+
+    A joiner that got a new volume only to spread the nodes does not delay the vote if the other nodes are a majority.
+    """
     deadline = context.spec.recovery.candidate_deadline
+    living = [r for r in _network(context) if r.ended is None and r.stop is None]
+    spreading = [r for r in living if r.placement is not None and r.placement.tentative]
+    optional = spreading if len(living) - len(spreading) >= majority(context.spec.nodes) else []
     return [
         r
         for r in joiners(context.status.nodes, context.attempt)
         if r.ended is None
         and r.stop is None
         and r.joined_at is None
+        and r not in optional
         and context.now - r.planned_at <= (deadline if _has_running_container(context, r) else JOINER_WAIT_LIMIT)
     ]
 

@@ -6,7 +6,7 @@ Every token depends on the UID of the CCFNetwork, so it is invalid for a network
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
-from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
+from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
 from ccf_operator.domain.recovery.data_loss.frozen_wording import frozen_sentences
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.digests import digest
@@ -34,12 +34,15 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
     return f"{attempt_token(uid, attempt)}-{_digest(what, assessment.canonical())}"
 
 
-def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
+def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str | None:
     """Return the approval token that operator release 7e05a18 showed for the same candidate and possible data loss.
 
     That release computed the digest from the text that describes the loss. The operator still accepts this token, so
-    that an approval given before or during an operator upgrade stays valid.
+    that an approval given before or during an operator upgrade stays valid. Return None for a loss that the release
+    could not show.
     """
+    if assessment.has_doubt(DiskDoubt.OWN_VM) or assessment.has_doubt(DiskDoubt.WRITES_MISSING):
+        return None
     best = best_candidate(attempt)
     what = [best.volume, str(best.tx_id)] if best is not None else []
     return f"{attempt_token(uid, attempt)}-{_digest(*what, *frozen_sentences(assessment))}"

@@ -62,7 +62,11 @@ TRANSITIONS = (
     Transition(_RECOVERING, _JOINING, "the winner is chosen automatically, because no committed data can be missing"),
     Transition(_APPROVAL, _JOINING, "the winner is chosen", "approve the recovery, or restore the missing volumes"),
     Transition(_JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or timed out"),
-    Transition(_MEMBERS, _JOINING, "another candidate responds although its Kubernetes node was reported as lost"),
+    Transition(
+        _MEMBERS,
+        _JOINING,
+        "another candidate responds although its Kubernetes node was reported as lost, or a node fails a check",
+    ),
     Transition(_JOINING, _SUCCEEDED, "the members open the service before they are asked to"),
     Transition(
         _MEMBERS,

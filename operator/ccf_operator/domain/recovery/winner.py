@@ -129,7 +129,7 @@ def _resolve_unopened_network(
     """
     attempt = context.attempt
     if approved is None and approval.is_required_to_discard(assessment):
-        return approval.request_to_discard(context.uid, attempt, assessment)
+        return approval.request_to_discard(context, assessment)
     outcome = f"is discarded, as decision {approved.decision} approved" if approved is not None else "was never opened"
     return ForgetPriorNetwork(f"The service of attempt {attempt.base_attempt} {outcome}.")
 

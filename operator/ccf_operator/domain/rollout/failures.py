@@ -12,6 +12,7 @@ from ccf_operator.api.status import JoinFailures
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
+from ccf_operator.domain.rollout.unverified_volumes import lost_writes
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 
 TRIES = 3
@@ -24,7 +25,7 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
     `since` is when the rollout started or was resumed. `trusted` holds the CCF node IDs of the service's nodes.
     """
     found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context, since)
-    return _as_failure(context, found)
+    return _as_failure(context, found or lost_writes(context, since))
 
 
 def find_storage_class_failure(context: ReadOnlyContext, since: datetime) -> RolloutFailure | None:

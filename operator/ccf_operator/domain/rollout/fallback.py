@@ -7,6 +7,9 @@ already run.
 
 If the fallback no longer starts, the operator tries the spec's image, which may have been changed for exactly that
 reason.
+
+A confidential network treats its security policy like its image. It falls back to the whole previous revision, because
+a policy allows only the image and the settings that it was generated for.
 """
 
 from __future__ import annotations
@@ -38,6 +41,7 @@ from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_r
 from ccf_operator.domain.nodes.pod_progress import awaits_ccf_image
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
 
 PULLED_WITHIN = timedelta(minutes=2)
@@ -69,26 +73,43 @@ def describe_fallback(fallback: Fallback) -> str:
 def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     """Return the revision that new nodes use instead of the spec's, or None if they use the spec's."""
     status = context.status
-    requested = Revision(image=context.spec.image, command=context.spec.command)
+    requested = _made_of(context.spec)
     failed, refused = _rollout_failure(context), _refusal(context)
     back = _rollback_revision(context, failed)
-    is_relied_on = failed is None and refused is None and requested in _joined(status)
+    is_relied_on = failed is None and refused is None and _has_joined(context, requested)
     if status.service.opened_at is None or (is_relied_on and (back is None or not _unsupported(context, context.spec))):
         return None
     others = (it for it in _known(status) if it != requested and refused_return(status, it.image) is None)
-    runs = Revision(image=back.image, command=back.command) if back is not None else next(others, None)
+    usable = (it for it in others if _has_policy_text(context, it))
+    runs = _made_of(back) if back is not None else next(usable, None)
     if runs is None:
         return None
     reason, message = _objection(context, requested, failed, refused)
     return Fallback(
         image=runs.image,
         command=runs.command,
+        host_data=runs.host_data,
         settings=back.settings if back is not None else None,
         instead_of=requested,
         reason=reason,
         message=message,
         failure=_find_failure(context, runs, requested),
     )
+
+
+def _made_of(source: CCFNetworkSpec | Revision) -> Revision:
+    return Revision(image=source.image, command=source.command, host_data=source.host_data)
+
+
+def _has_joined(context: ReadOnlyContext, requested: Revision) -> bool:
+    """Return whether a node has proven the spec. A security policy can also deny a change of any other setting."""
+    if context.spec.is_confidential:
+        return any(record.revision == context.revision for record in _joined_nodes(context.status))
+    return requested in _joined(context.status)
+
+
+def _has_policy_text(context: ReadOnlyContext, of: Revision) -> bool:
+    return not context.spec.is_confidential or of.host_data in context.observation.inputs.policy.texts
 
 
 def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
@@ -101,6 +122,8 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
         return None
+    if context.spec.is_confidential:
+        return current if _has_policy_text(context, current) else None
     if failed is not None:
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
@@ -177,7 +200,16 @@ def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
 
 
 def _joined(status: NetworkStatus) -> list[Revision]:
-    """Return the revisions of the nodes that joined the network or recovered its ledger.
+    """Return the revisions of `_joined_nodes`."""
+    return [
+        Revision(image=record.image, command=record.entrypoint, host_data=record.host_data)
+        for record in _joined_nodes(status)
+        if record.image is not None
+    ]
+
+
+def _joined_nodes(status: NetworkStatus) -> list[NodeRecord]:
+    """Return the nodes that joined the network or recovered its ledger.
 
     The newest nodes come first, but nodes that crashed come after all others.
     """
@@ -185,7 +217,7 @@ def _joined(status: NetworkStatus) -> list[Revision]:
     recovered = {one.node for one in attempt.candidates if one.result in _RECOVERS} if attempt is not None else set()
     joined = [record for record in status.nodes if record.joined_at is not None or record.name in recovered]
     joined.sort(key=lambda record: (not _has_crashed(record), record.planned_at), reverse=True)
-    return [Revision(image=record.image, command=record.entrypoint) for record in joined if record.image is not None]
+    return joined
 
 
 def _has_crashed(record: NodeRecord) -> bool:
@@ -197,7 +229,7 @@ def _known(status: NetworkStatus) -> Iterator[Revision]:
     yield from _joined(status)
     rollout, before = status.rollout, status.fallback
     if rollout is not None and rollout.phase is not RolloutPhase.COMPLETE and not rollout.rollback:
-        yield Revision(image=rollout.previous.image, command=rollout.previous.command)
+        yield _made_of(rollout.previous)
     if before is not None:
         yield before.made_of
 
@@ -209,6 +241,8 @@ def _objection(
     status, before = context.status, context.status.fallback
     if failed is not None:
         return FallbackReason.FAILED, failed.message
+    if not has_usable_policy(context, context.spec):
+        return FallbackReason.REFUSED, describe_unusable_policy(context)
     if refused is not None:
         return FallbackReason.REFUSED, f"The operator refuses the CCF version of the image in the spec ({refused.why})."
     if unsupported := _unsupported(context, context.spec):
@@ -222,7 +256,7 @@ def _objection(
 
 
 def _nodes_with_revision(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:
-    return {r.name: r for r in nodes if r.image == of.image and r.entrypoint == of.command}
+    return {r.name: r for r in nodes if (r.image, r.entrypoint, r.host_data) == (of.image, of.command, of.host_data)}
 
 
 def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:

@@ -27,6 +27,7 @@ from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import (
@@ -36,13 +37,17 @@ from ccf_operator.domain.rollout.failures import (
     find_storage_class_failure,
     has_way_back,
 )
+from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
+    outgoing_nodes,
     revision_of,
     wanted_revision,
 )
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
+from ccf_operator.domain.rollout.unverified_volumes import describe_unverified, unverified_new_nodes
+from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.model.plurals import counted
 
@@ -56,7 +61,7 @@ class RolloutPlan:
     `surge` is the number of nodes allowed above `spec.nodes`. `unwanted` holds the CCF IDs of the trusted nodes to
     remove first. `in_progress` is whether nodes remain to be replaced. `replacement` holds the nodes to replace now,
     and is empty while the rollout is paused or stopped. `unhealthy` names the nodes that are replaced because they are
-    unhealthy.
+    unhealthy. `outgoing` tells placement which nodes will leave.
     """
 
     surge: int = 0
@@ -64,6 +69,7 @@ class RolloutPlan:
     in_progress: bool = False
     replacement: Replacement = field(default_factory=Replacement)
     unhealthy: frozenset[str] = frozenset()
+    outgoing: Outgoing = field(default_factory=Outgoing)
 
 
 @dataclass(frozen=True)
@@ -90,13 +96,18 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
-    ids = _ids(old)
+    ids, outgoing = _ids(old), outgoing_nodes(context, observed, old)
     may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
     surge = int(may_begin or _has_surge_node(context, trusted))
     if context.spec.rollout.paused:
-        return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy)
-    joined = frozenset(_ids([r for r in context.status.live_nodes() if not _is_catching_up(context, r)]))
-    return RolloutPlan(surge, ids, True, Replacement(ids, joined, _joins_through(context.status.nodes)), unhealthy)
+        return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy, outgoing=outgoing)
+    unverified = _ids(unverified_new_nodes(context))
+    caught_up = _ids([r for r in context.status.live_nodes() if not _is_catching_up(context, r)])
+    joined = frozenset(caught_up).difference(unverified)
+    best = best_to_replace(context, trusted, outgoing)
+    next_ids = ids if best == outgoing.candidates else _ids([record for record in old if record.name in best])
+    replacement = Replacement(next_ids, joined, _joins_through(context.status.nodes))
+    return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing)
 
 
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
@@ -163,7 +174,8 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
         return replace(changes, trust=needed)
-    step = next_replacement(now, _ids(changes.waiting), changes.replacement, context.spec.nodes)
+    reachable = _ids(tuple(record for record in changes.waiting if not record.awaits_dns))
+    step = next_replacement(now, reachable, changes.replacement, context.spec.nodes)
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
 
 
@@ -325,6 +337,8 @@ def describe_revisions(rollout: RolloutStatus) -> str:
     drained = f"The rollout moves CCF nodes off these cordoned Kubernetes nodes: {cordoned}." if cordoned else ""
     if rollout.previous.image != rollout.to.image:
         return f"The image changes from {rollout.previous.image} to {rollout.to.image}. {drained}".rstrip()
+    if rollout.previous.host_data != rollout.to.host_data:
+        return f"The security policy changes. {drained}".rstrip()
     return drained or f"The image remains {rollout.to.image}."
 
 
@@ -357,6 +371,8 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
     behind = [record.name for record in members if record is not None and _is_catching_up(context, record)]
     if behind:
         return RolloutPhase.CATCHING_UP, f"The rollout is waiting for {', '.join(behind)} to catch up with the primary."
+    if unverified := unverified_new_nodes(context):
+        return RolloutPhase.WAITING, describe_unverified(unverified)
     leaving = [r for r in context.status.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
     # The service no longer needs these nodes, so do not wait for one whose termination will never be reported.
     ending = [
@@ -372,6 +388,12 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
         return RolloutPhase.WAITING, f"The operator is determining the CCF version of image {context.spec.image}."
     if len(trusted) < context.spec.nodes:
         return RolloutPhase.WAITING, f"The service has only {len(trusted)} of {context.spec.nodes} nodes."
+    if has_way_back(context):  # New nodes use the previous policy.
+        return None
+    if not has_usable_policy(context, context.spec):
+        return RolloutPhase.WAITING, describe_unusable_policy(context)
+    if awaits_host_data(context):
+        return RolloutPhase.WAITING, f"The members must allow the host data {context.spec.host_data}."
     return None
 
 

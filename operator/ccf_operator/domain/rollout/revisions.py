@@ -1,12 +1,13 @@
 """This module decides which running nodes must be replaced.
 
 A node is replaced if it has an old revision, is listed in `spec.rollout.replace`, is unhealthy, uses another storage
-class, runs on a Kubernetes node that is being drained, or is about to be terminated by Kubernetes.
+class, runs on a Kubernetes node that is being drained, is about to be terminated by Kubernetes, or must move to improve
+the placement.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import CurrentRevision, Revision
@@ -19,6 +20,7 @@ from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import proposed_by_operator_member
 from ccf_operator.domain.nodes.disruptions import disruption_of
+from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, is_worth_replacing
@@ -34,14 +36,15 @@ def inferred_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision 
 
 def wanted_revision(context: ReadOnlyContext) -> Revision:
     """Return the revision that the spec asks for."""
-    return Revision(image=context.spec.image, command=context.spec.command, digest=context.revision)
+    spec = context.spec
+    return Revision(image=spec.image, command=spec.command, host_data=spec.host_data, digest=context.revision)
 
 
 def revision_of(record: NodeRecord) -> Revision | None:
     """Return a node's revision, or None if the operator release that planned the node did not record it."""
     if record.image is None:
         return None
-    return Revision(image=record.image, command=record.entrypoint, digest=record.revision)
+    return Revision(image=record.image, command=record.entrypoint, host_data=record.host_data, digest=record.revision)
 
 
 def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None:
@@ -68,8 +71,10 @@ def is_to_be_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _needs_replacement_anyway(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    move = context.status.placement.move
     return (
         record.name in context.spec.rollout.replace
+        or (move is not None and move.node == record.name)
         or drained_machine(context.observation.machines, record) is not None
         or is_worth_replacing(context, record)
         or is_of_another_class(context, record.volume)
@@ -103,7 +108,6 @@ def nodes_to_replace(
     a drain come next. The primary comes last, so that leadership changes only once.
     """
     trusted = observed.trusted
-    proposed = proposed_by_operator_member(context.observation)
     disrupted = {
         r.name for r in context.status.live_nodes() if disruption_of(r, context.pod(r)) and r.name != observed.primary
     }
@@ -111,11 +115,31 @@ def nodes_to_replace(
         r for r in context.status.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))
     ]
 
-    def place(record: NodeRecord) -> tuple[bool, bool, bool, bool, str, str]:
-        is_proposed = canonical(remove_node(record.node_id or "")) in proposed
-        stays = drained_machine(context.observation.machines, record) is None
-        is_healthy = record.name not in disrupted and not is_unhealthy_for_long(context, record)
-        leads = record.name == observed.primary
-        return not is_proposed, is_healthy, stays, leads, record.planned_at.isoformat(), record.name
+    return sorted(
+        found, key=lambda r: (_urgency(context, observed, r), r.name == observed.primary, r.planned_at, r.name)
+    )
 
-    return sorted(found, key=place)
+
+def _urgency(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> tuple[bool, bool, bool]:
+    """Return a value that is smaller for a node that must be replaced sooner."""
+    is_proposed = canonical(remove_node(record.node_id or "")) in proposed_by_operator_member(context.observation)
+    is_disrupted = record.name != observed.primary and disruption_of(record, context.pod(record))
+    is_healthy = not is_disrupted and not is_unhealthy_for_long(context, record)
+    return not is_proposed, is_healthy, drained_machine(context.observation.machines, record) is None
+
+
+def outgoing_nodes(context: ReadOnlyContext, observed: ServiceView, old: Sequence[NodeRecord]) -> Outgoing:
+    """Return the nodes of a rollout among which placement may choose the next one. `old` is from `nodes_to_replace`.
+
+    These are the most urgent backups, and the primary if it is at least as urgent. A primary that Kubernetes is about
+    to terminate cannot be replaced before the backups, because its replacement would join through it.
+    """
+    backups = [record for record in old if record.name != observed.primary]
+    limit = min((_urgency(context, observed, record) for record in backups or old), default=())
+    candidates = (
+        record.name
+        for record in old
+        if _urgency(context, observed, record) <= limit
+        and not (backups and record.name == observed.primary and disruption_of(record, context.pod(record)))
+    )
+    return Outgoing(frozenset(record.name for record in old), tuple(candidates))

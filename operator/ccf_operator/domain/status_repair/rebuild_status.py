@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord, Staging
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -43,21 +43,31 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
             command=Command(pod.labels[COMMAND]),
             planned_at=pod.created_at,
             pod_uid=pod.uid,
+            staging=Staging() if pod.follows_staging_pod else None,
             spec_digest=pod.spec_digest,
             image=pod.revision.image if pod.revision is not None else None,
             entrypoint=pod.revision.command if pod.revision is not None else [],
             revision=pod.revision.digest if pod.revision is not None else None,
+            host_data=pod.revision.host_data if pod.revision is not None else None,
             join_port=pod.join_port,
+            dns_suffix=pod.dns_suffix,
+            awaits_dns=True if pod.dns_suffix is not None and pod.labels[COMMAND] == Command.JOIN.value else None,
+            own_vm=pod.own_vm or None,
             history=LedgerHistory(backfill=True) if BACKFILL in pod.labels else None,
             backfill=Backfill() if BACKFILL in pod.labels else None,
         )
         for pod in pods
         if pod.owner_uid == owner_uid
-        and not only_reads(pod)
+        and _can_run_ccf(pod)
         and pod.volume is not None
         and pod.generation is not None
         and COMMAND in pod.labels
     ]
+
+
+def _can_run_ccf(pod: PodView) -> bool:
+    """Return whether a pod can run CCF without the operator's help. A pod that cannot needs no rebuilt record."""
+    return not (only_reads(pod) or pod.is_staging or pod.is_gated)
 
 
 def runs_without_status(context: ReadOnlyContext) -> bool:
@@ -148,7 +158,7 @@ def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> Servic
     """
     responses = {record.name: context.answers(record) for record in records}
     keys = {answers.network.service_key for answers in responses.values() if answers is not None and answers.network}
-    own = sum(p.owner_uid == context.uid and not only_reads(p) for p in context.observation.pods.values())
+    own = sum(p.owner_uid == context.uid and _can_run_ccf(p) for p in context.observation.pods.values())
     unlabelled = own - len(records)
     if len(keys) != 1 or unlabelled:
         return None

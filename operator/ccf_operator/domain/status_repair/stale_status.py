@@ -29,6 +29,7 @@ from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, 
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service, view_service
+from ccf_operator.domain.staging_pods import is_pod_of
 from ccf_operator.model import names
 from ccf_operator.model.labels import NETWORK_UID, ROLE, Role
 from ccf_operator.model.plurals import counted
@@ -106,6 +107,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evide
         yield from _check_annotations(context, observed)
         yield from _check_identity(context, observed)
         yield from _check_missing_records(context.status, observed)
+        yield from _check_volumes_before_opening(context)
         yield from _check_configuration_nodes(context.status, observed)
 
 
@@ -136,7 +138,7 @@ def _never_planned(next_node: int) -> str:
 def is_pod_recorded(status: NetworkStatus, pod: PodView) -> bool:
     """Return whether the status has a node for this pod, with the same name and no different UID."""
     record = status.node(pod.name)
-    return record is not None and record.pod_uid in (None, pod.uid)
+    return record is not None and is_pod_of(record, pod)
 
 
 def may_run_ccf(machines: Mapping[str, MachineView] | None, pod: PodView, now: datetime) -> bool:
@@ -336,6 +338,18 @@ def _check_missing_records(status: NetworkStatus, observed: ServiceView) -> Iter
         yield Evidence("status.nodes", "The service was open, but the status lists no nodes.")
     if not status.volumes and status.attempt is None:
         yield Evidence("status.volumes", "The service was open, but the status lists no volumes.")
+
+
+def _check_volumes_before_opening(context: ReadOnlyContext) -> Iterator[Evidence]:
+    """Detect a status that has a service, but no trace of the PVC on which that service was created.
+
+    The members may have opened the service, and its ledger may be on a PersistentVolume that the operator cannot find.
+    """
+    status = context.status
+    if status.service.public_key is None or status.service.opened_at is not None:
+        return
+    if not any(volume.uid is not None or volume.name in context.observation.claims for volume in status.volumes):
+        yield Evidence("status.volumes", "The service was created, but the status records none of its PVCs.")
 
 
 def _check_configuration_nodes(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:

@@ -16,6 +16,7 @@ from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.protection.opening_hold import opening_hold
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
@@ -288,7 +289,9 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
     if not is_alone:
         return
     attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
-    if attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
+    if opening_hold(draft) is not None:  # In this phase, no plugin release signs and the operator member withdraws.
+        move(attempt, AttemptPhase.JOINING)
+    elif attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
         move(attempt, AttemptPhase.AWAITING_MEMBERS)
         attempt.timeline.joined_at = draft.now
         message = f"Recovery attempt {attempt.number} is waiting for the members to accept the recovered service."

@@ -159,7 +159,7 @@ def update_candidate(
     """
     if candidate.stage is CandidateStage.REFUSED and refused is None:
         candidate.created_at = now
-    is_refused = pod is None and refused is not None
+    is_refused = refused is not None and (pod is None or pod.has_finished_staging or pod.is_gated)
     candidate.stage = CandidateStage.REFUSED if is_refused else results.stage_of(candidate, record)
     candidate.read = record.staged
     candidate.aborts = results.count_aborts(candidate.aborts, record.ended)

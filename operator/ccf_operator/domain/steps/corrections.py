@@ -6,7 +6,7 @@ Each correction runs as soon as its evidence is available, and before any step t
 from __future__ import annotations
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import NodeRecord, Staging
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
@@ -16,7 +16,7 @@ from ccf_operator.domain.status_repair import edited_status
 
 
 def correct_from_pod(record: NodeRecord, pod: PodView) -> None:
-    """Take a node's generation and join port from its pod, whatever the status says.
+    """Take a node's generation, join port and kind of staging from its pod, whatever the status says.
 
     A temporary downgrade of the operator drops the join port from the status.
     """
@@ -24,6 +24,8 @@ def correct_from_pod(record: NodeRecord, pod: PodView) -> None:
         record.generation = pod.generation
     if pod.join_port is not None:
         record.join_port = pod.join_port
+    if pod.follows_staging_pod and record.staging is None:
+        record.staging = Staging()
 
 
 def forget_empty_network(draft: Draft) -> None:

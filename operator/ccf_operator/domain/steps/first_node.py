@@ -35,6 +35,7 @@ def ensure_first_node(draft: Draft) -> None:
 def plan_first_node(draft: Draft) -> None:
     """Add the first node of a new service."""
     _add_first_node(draft, new_volume(draft))
+    draft.status.placement.rebalances_by_default = True
     draft.add(
         Event(EventReason.CREATING, f"The operator is creating a service with {counted(draft.spec.nodes, 'node')}.")
     )

@@ -18,6 +18,7 @@ from ccf_operator.domain.membership.known_to_primary import (
     is_unregistered,
     unregistered_since,
 )
+from ccf_operator.domain.nodes.published_names import awaits_record_since, describe_missing_record, still_awaits_record
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.sentences import join_sentences
@@ -40,7 +41,7 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
     """Record since when the primary has not known a joiner, and explain that in the node's note.
 
     Either the node's join was rolled back, or its join request has not reached the primary. Both findings need an
-    answer from the joiner and a primary that a majority agrees on.
+    answer from the joiner and a primary that a majority agrees on. Also record whether the joiner's own name resolves.
     """
     if has_joined_in_vain(draft, observed, record):
         record.rolled_back_since = record.rolled_back_since or draft.now
@@ -54,6 +55,9 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
     record.unregistered_since = unregistered_since(draft, observed, record)
     if record.note is None and is_unregistered(record, draft.now):
         record.note = describe_unregistered(draft.observation, record)
+    record.awaits_dns = still_awaits_record(draft.observation, record) or None
+    if record.note is None and awaits_record_since(record) is not None:
+        record.note = describe_missing_record(draft.observation, record)
 
 
 def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None:
@@ -90,12 +94,14 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                 )
         elif what.stop is not None:
             record.stop = what.stop
+            if state is JoinerState.NO_SPREAD_PLACE and record.placement is not None:
+                record.placement.failed = True
             if what.failure is not None:
                 failure = what.failure.format(volume=record.volume, why=why)
                 draft.status.join_failures = count_failure(draft.status.join_failures, record, failure, draft.now)
                 message = join_sentences(f"Node {record.name} did not join, so the operator replaces it.", failure)
                 draft.add(Event(EventReason.JOIN_FAILED, message, warning=True))
-            elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED):
+            elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED, JoinerState.NO_SPREAD_PLACE):
                 draft.add(
                     Event(
                         EventReason.NODE_REPLACED,

@@ -9,20 +9,21 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
     releases_of_adopted_pods,
 )
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
-from ccf_operator.domain.cluster.claims import (
-    claim_changes,
-)
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.effects import ApplyIdentity, ApplyServices, Effect
+from ccf_operator.domain.effects import ApplyGovernanceService, ApplyIdentity, ApplyServices, Effect
+from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
+from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
 from ccf_operator.domain.nodes.image_probe import probe_changes
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
+from ccf_operator.domain.nodes.published_names import suffixes_in_use
 from ccf_operator.domain.nodes.records import (
+    candidates_staged_too_early,
     joiners_without_spec,
     label_changes,
     needed_records,
@@ -31,6 +32,7 @@ from ccf_operator.domain.nodes.records import (
 from ccf_operator.domain.nodes.scrubbing import (
     scrub_changes,
 )
+from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.domain.quorum.service import (
     ServiceView,
@@ -38,8 +40,10 @@ from ccf_operator.domain.quorum.service import (
 from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over, previous_certificate
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
+from ccf_operator.domain.rollout.autoscaler import autoscaler_changes
 from ccf_operator.domain.rollout.drained_machines import evictable_nodes
 from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested_code
+from ccf_operator.domain.security_policy import unused_policy_copies
 from ccf_operator.domain.steps.nodes import NodesOutcome
 
 
@@ -59,8 +63,11 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
 def ensure_pods(draft: Draft) -> None:
     """Request the node pods and helper pods that the status calls for.
 
-    Also stop each joiner whose pod can no longer be created because the spec has changed since it was planned.
+    Also stop each joiner whose pod can no longer be created because the spec has changed since it was planned, and each
+    candidate whose staged ledger may be out of date.
     """
+    for record in candidates_staged_too_early(draft):
+        draft.stop_node(record, StopReason.ENDED)
     draft.add(*missing_owner_references(draft.observation))
     if not draft.observation.namespace_terminating:
         draft.add(*restore_changes(draft))
@@ -70,6 +77,7 @@ def ensure_pods(draft: Draft) -> None:
         draft.add(*comparer_changes(draft))
         draft.add(*sender_changes(draft))
         draft.add(*scrub_changes(draft))
+        draft.add(*write_checker_changes(draft))
         draft.add(*probe_changes(draft, host_data_probe(draft)))
         for record in joiners_without_spec(draft):
             draft.stop_node(record, StopReason.REPLACED)
@@ -82,6 +90,12 @@ def ensure_other_objects(draft: Draft) -> None:
         if draft.status.nodes and not draft.observation.namespace_terminating:
             draft.add(*_shared_objects(draft))
     draft.add(*label_changes(draft), *releases_of_adopted_pods(draft), *annotation_changes(draft))
+    draft.add(*autoscaler_changes(draft), *unused_policy_copies(draft))
+
+
+def route_members(draft: Draft) -> None:
+    """Request the labels by which the Service for members selects its pods."""
+    draft.add(*governance_label_changes(draft))
 
 
 def drop_unneeded_records(draft: Draft, service: ServiceView, outcome: NodesOutcome) -> None:
@@ -96,7 +110,8 @@ def _may_have_objects(context: ReadOnlyContext) -> bool:
 
 def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:
     """Yield the effects for the Services, the NetworkPolicy, the PodDisruptionBudgets and the identity ConfigMap."""
-    yield ApplyServices()
+    yield ApplyServices(suffixes_in_use(context.status.nodes))
+    yield ApplyGovernanceService()
     yield wanted_network_policy(context.status.nodes)
     yield from budget_changes(context, evictable_nodes(context))
     if context.status.service.certificate is not None:

@@ -10,11 +10,12 @@ from datetime import datetime
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.spec import Recovery
+from ccf_operator.domain import staging_pods
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.disruptions import describe_disruption, disruption_of
 from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
 from ccf_operator.domain.nodes.pod_progress import pod_state, update_read_progress
-from ccf_operator.domain.nodes.records import describe_removed_pod, end_of_never_created
+from ccf_operator.domain.nodes.records import describe_removed_pod, end_of_never_created, has_unfinished_staging_pod
 from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
     describe_termination,
@@ -30,6 +31,7 @@ from ccf_operator.domain.pending_events import Event
 
 def update_pod(draft: Draft, record: NodeRecord) -> None:
     """Record a node's pod and Kubernetes node. Also reset `record.note`, which later steps set again if it applies."""
+    _update_staging(draft, record)
     pod = draft.pod(record)
     record.note = None
     if pod is None:
@@ -43,8 +45,23 @@ def update_pod(draft: Draft, record: NodeRecord) -> None:
     record.machine = machine_of_pod(record.machine, pod, draft.observation.machines)
 
 
+def _update_staging(draft: Draft, record: NodeRecord) -> None:
+    """Record a node's staging pod and its report, and then the change to the node's own pod."""
+    pod = draft.pod(record)
+    if record.staging is None or pod is None or record.has_own_pod:
+        return
+    if pod.is_staging:
+        record.pod_uid, record.staging = pod.uid, staging_pods.updated_staging(record.staging, pod)
+        if not staging_pods.awaits_own_pod(record, pod):
+            return
+        if (pod := staging_pods.gated_pod(record, draft.observation.pods, draft.uid)) is None:
+            return
+    # What was recorded about the staging pod, including its termination, does not apply to this pod.
+    record.pod_uid, record.pod_ip, record.machine, record.ended = pod.uid, None, None, None
+
+
 def update_identity(draft: Draft, record: NodeRecord) -> None:
-    """Record the node ID from the first contact, and the current certificate expiry and CCF version."""
+    """Record the node ID from the first contact, and the current certificate expiry, CCF version and platform."""
     answers = draft.observation.answers.get(record.name)
     if answers is None or draft.pod(record) is None:
         return
@@ -62,6 +79,8 @@ def update_identity(draft: Draft, record: NodeRecord) -> None:
         record.certificate_expires_at = answers.certificate_expires_at
     if answers.version is not None:
         record.ccf_version = answers.version
+    if answers.platform is not None:
+        record.platform = answers.platform
 
 
 def update_state(draft: Draft, record: NodeRecord) -> None:
@@ -72,8 +91,9 @@ def update_state(draft: Draft, record: NodeRecord) -> None:
     if record.note is None and is_unresponsive(record, draft.now):
         record.note = describe_unresponsive(record)
     if record.ended is None:
-        read = draft.observation.read.get(record.name)
-        update_progress(record, draft.pod(record), read, draft.spec.recovery, draft.now)
+        pod = draft.pod(record)
+        read = draft.observation.read.get(pod.name) if pod is not None else None
+        update_progress(record, pod, read, draft.spec.recovery, draft.now)
     record.note = record.note or describe_unreported(draft, record) or describe_disruption(record, draft.pod(record))
     record.released = record.ended is not None and draft.pod(record) is None
 
@@ -113,6 +133,8 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
         return
     if ended is None or (responds and is_indirect) or (before is not None and ended.evidence is before.evidence):
         return  # There is no new proof.
+    if has_unfinished_staging_pod(draft, record):
+        return
     disruption = disruption_of(record, draft.pod(record)) or (before.disruption if before is not None else None)
     ended = ended.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False

@@ -6,12 +6,14 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
+from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.volume_use import updated_room
 from ccf_operator.domain.pending_events import Event, publication, still_pending
+from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import corrections, node_records
@@ -35,6 +37,8 @@ def update_node_and_claim_records(draft: Draft) -> None:
         backfill = updated_backfill(draft.observation, record)
         draft.add(*backfill_events(record, backfill))
         record.backfill = backfill
+        record.write_check = updated_write_check(draft, record)
+    status.storage = storage_status(draft)
     for volume in grown_volumes(draft):
         volume.storage = storage_digest(draft.spec)
     for volume in status.volumes:
@@ -88,11 +92,12 @@ def update_claims(draft: Draft) -> None:
 
 
 def update_image_records(draft: Draft) -> None:
-    """Record the CCF version in each image, and the fallback for new nodes if they cannot use the spec."""
+    """Record the CCF version in each image, the spec's host data, and the fallback if new nodes cannot use the spec."""
     status, images_before, fallback_before = draft.status, draft.status.images, draft.status.active_fallback
     if not draft.observation.deleting:
         status.images = updated_images(draft)
         status.images = probed_images(draft)
         draft.add(*image_events(images_before, status.images))
+        status.host_data = draft.spec.host_data
     status.fallback = find_fallback(draft)
     draft.add(*fallback_events(status, before=fallback_before))

@@ -33,12 +33,15 @@ from ccf_operator.domain.rollout.progress import (
 from ccf_operator.domain.rollout.revisions import inferred_revision, updated_current_revision, volumes_to_set_aside
 from ccf_operator.domain.rollout.unhealthy_nodes import judge_health
 from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners
+from ccf_operator.domain.steps.placement import rebalance
+
+_NO_ROLLOUT = RolloutPlan()
 
 
 def scale_and_replace_nodes(draft: Draft, service: ServiceView) -> MembershipChanges:
     """Run as many nodes as the spec and the rollout need, and return the changes that the members should vote on."""
     plan = _update_rollout(draft, service)
-    changes = add_replacement(draft, service, ensure_nodes(draft, service, plan.surge), plan)
+    changes = add_replacement(draft, service, ensure_nodes(draft, service, plan), plan)
     draft.status.rollout = rollout_with_progress(draft, service, changes, plan)
     return changes
 
@@ -56,6 +59,7 @@ def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
         record.unhealthy = unhealthy
     for volume, why in volumes_to_set_aside(status, draft.spec.rollout):
         volume.set_aside = why
+    rebalance(draft, service)
     left = find_nodes_left(draft, service)
     if are_join_failures_obsolete(draft, left):
         status.join_failures = None
@@ -70,11 +74,8 @@ def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
     return plan
 
 
-def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> MembershipChanges:
-    """Add and stop nodes to match the spec, and return the changes that only the members can make.
-
-    `surge` is the number of extra nodes during a rollout.
-    """
+def ensure_nodes(draft: Draft, service: ServiceView, rollout: RolloutPlan = _NO_ROLLOUT) -> MembershipChanges:
+    """Add and stop nodes to match the spec, and return the changes that only the members can make."""
     target, leader = draft.status.node(service.primary or ""), service.leader
     if target is None or leader is None or draft.status.service.certificate is None:
         return MembershipChanges()
@@ -86,7 +87,7 @@ def ensure_nodes(draft: Draft, service: ServiceView, surge: int = 0) -> Membersh
         if record.ended is not None and record.node_id not in active:
             draft.stop_node(record, StopReason.GONE)
     coming = coming_joiners(joiners, service.trusted)
-    match scale(draft, service, coming, target, surge):
+    match scale(draft, service, coming, target, rollout.surge, rollout.outgoing):
         case WantedJoiners() as wanted:
             plan_joiners(draft, wanted)
         case spare:

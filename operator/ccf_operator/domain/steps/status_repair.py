@@ -88,6 +88,8 @@ def write_adoption(draft: Draft, adoption: AdoptVolumes) -> None:
         reset_status(
             draft, f"The status was outdated, and decision {adopted.decision} requested a recovery from the volumes."
         )
+    else:  # This is a new network, for example one that is restored from a backup.
+        status.placement.rebalances_by_default = True
     service, key = status.service, newest.service_key
     service.public_key, service.certificate = key, newest.service_certificate
     service.recovery_count, service.opened_at = newest.recovery_count, draft.now

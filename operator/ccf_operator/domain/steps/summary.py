@@ -18,10 +18,12 @@ from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.presentation.image_summary import summarize_ccf
 from ccf_operator.domain.presentation.obstacles import attempt_with_obstacles
 from ccf_operator.domain.presentation.phase_summary import DELETING, describe_phase, with_obstacles
+from ccf_operator.domain.protection.opening_hold import opening_hold
 from ccf_operator.domain.quorum.service import (
     ServiceView,
 )
 from ccf_operator.domain.steps.nodes import NodesOutcome
+from ccf_operator.domain.steps.placement import report_survival
 from ccf_operator.model import labels
 
 
@@ -30,6 +32,7 @@ def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, de
 
     They keep their last values during a short absence of the primary, so that an election does not change them.
     """
+    draft.status.opening_hold = opening_hold(draft)
     if keeps_last_phase(draft.status):
         _withdraw_node_change(draft)
         return
@@ -71,6 +74,7 @@ def update_conditions(draft: Draft, deletion: Deletion | None) -> None:
     """Derive the conditions and counts from the rest of the status."""
     status = draft.status
     serving = sum(receives_traffic(draft, record) for record in status.nodes)
+    report_survival(draft)
     status.conditions = updated_conditions(draft, deletion)
     status.unused_claims = find_unused_claims(draft)
     status.observed_generation = draft.generation

@@ -18,6 +18,7 @@ WELL = QuorumStatus()
         ({}, {}, WELL, None),
         ({}, {}, quorum_without("another"), None),
         ({"joined_at": START}, {"ended": end()}, WELL, None),
+        ({"awaits_dns": True}, {}, WELL, TrustObjection.NAME_UNRESOLVED),
         ({"ended": end()}, {}, WELL, TrustObjection.ENDED),
         ({"stop": StopReason.NOT_NEEDED}, {}, WELL, TrustObjection.STOPPING),
         ({}, {"ended": end()}, WELL, TrustObjection.TARGET_GONE),

@@ -60,3 +60,22 @@ def test_people_are_told_that_it_does_not_count(wording) -> None:
     assert "1000" in told[0].message
     assert told[0].message == wording
     assert decide(observation(of, requested_user=1000)).status.obstacles == []
+
+
+PLATFORM = spec(pods={"userAssignment": "Platform"})
+ASSIGNED = 1_000_680_000
+
+
+def test_an_assigned_user_does_not_change_the_spec() -> None:
+    assert with_volume_user(PLATFORM, status(run_as_user=ASSIGNED)) == PLATFORM
+
+
+@pytest.mark.parametrize(
+    ("owner", "user", "is_reported"),
+    [(None, ASSIGNED, False), (ASSIGNED, ASSIGNED, False), (None, None, True), (ASSIGNED, ASSIGNED + 10_000, True)],
+)
+def test_a_missing_or_different_assigned_user_is_reported(owner, user, is_reported) -> None:
+    of = status(record("a"), run_as_user=owner)
+    observed = observation(of, spec=PLATFORM, pods={"a": pod("a", run_as_user=user)}, requested_user=1000)
+    reasons = {one.reason for one in decide(observed).status.obstacles}
+    assert reasons & {"UserNotAssigned", "OtherUser"} == ({"UserNotAssigned"} if is_reported else set())

@@ -39,6 +39,7 @@ from unit.domain.given import (
 )
 from unit.domain.recovery.both_services import both, seen_both
 from unit.domain.world import World
+from unit.simulation.kubernetes_model import COPYING_RUNTIME
 
 
 def suspected() -> Observation:
@@ -205,6 +206,16 @@ def doubted_while_a_volume_is_fenced() -> Observation:
     return observation(known, pods={"b": over, "c": pod("c")}, answers=said)
 
 
+def fell_back_to_virtual() -> Observation:
+    return lost(World(attestation={"snpSecurityPolicyFile": "/policy"}).running()).observe()
+
+
+def writes_are_lost() -> Observation:
+    world = World(pods={"runtimeClassName": COPYING_RUNTIME})
+    world.settle()
+    return world.observe()
+
+
 PLACES: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     suspected: (Reason.QUORUM_SUSPECTED, {Action.START}),
     cut_off: (Reason.OPERATOR_ISOLATED, set()),
@@ -225,6 +236,8 @@ PLACES: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     may_have_opened: (Reason.MAY_HAVE_OPENED, {Action.APPROVE}),
     doubted: (Reason.LOSS_DOUBTED, {Action.ABORT}),
     doubted_while_a_volume_is_fenced: (Reason.LOSS_DOUBTED, {Action.ABORT}),
+    fell_back_to_virtual: (Reason.PLATFORM_MISMATCH, set()),
+    writes_are_lost: (Reason.LEDGER_NOT_ON_VOLUME, set()),
     rollout_stopped: (Reason.ROLLOUT_STOPPED, set()),
     two_services: (Reason.TWO_SERVICES, {Action.APPROVE, Action.ABORT}),
 }

@@ -44,6 +44,8 @@ def test_all_are_there_with_the_generation_they_are_about() -> None:
         "VolumeFilling",
         "VolumesExpanding",
         "VersionOutdated",
+        "FailureTolerant",
+        "SevSnpReported",
     }
     assert {c.observed_generation for c in found.values()} == {1}
     assert all(c.reason for c in found.values())

@@ -9,7 +9,6 @@ from ccf_operator.domain.presentation.message import (
     decision_step,
     for_decision,
     for_person,
-    join_sentences,
     optional,
 )
 from unit.domain.given import context, status
@@ -20,8 +19,14 @@ def test_each_command_stands_alone_on_its_line() -> None:
     assert message.next_step.splitlines() == ["A.", "B:", "run b", "C:", "run c"]
 
 
-def test_quoted_text_gets_a_period_only_if_more_follows() -> None:
-    assert join_sentences("A.", None, "B: quoted", "", "C: quoted") == "A. B: quoted. C: quoted"
+def test_quoted_text_gets_a_period() -> None:
+    assert Message("A.").with_details(None, "B: quoted", "", "C: quoted").problem == "A. B: quoted. C: quoted."
+
+
+def test_a_final_command_gets_no_period() -> None:
+    steps = (Step("B:", "run b"),)
+    assert str(Message("A: quoted", steps)) == "A: quoted. B:\nrun b"
+    assert str(Message("", steps)) == "B:\nrun b"
 
 
 def test_a_detail_is_not_repeated() -> None:

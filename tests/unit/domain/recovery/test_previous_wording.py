@@ -40,7 +40,7 @@ EVERY_FINDING = LossAssessment(
             9,
             5,
             8,
-            tuple((it, 2) for it in sorted(DiskDoubt)),
+            tuple((it, 2) for it in sorted(DiskDoubt) if it not in (DiskDoubt.OWN_VM, DiskDoubt.WRITES_MISSING)),
         ),
         ConfigurationUnknown(),
         ConfigurationsNotReported("bank-1"),

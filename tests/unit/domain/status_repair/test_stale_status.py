@@ -60,7 +60,9 @@ TOUCHES = (
     | fx.ReleasePod
     | fx.DeleteConfigMap
     | fx.LabelPod
+    | fx.SetGovernanceLabel
     | fx.ApplyServices
+    | fx.ApplyGovernanceService
     | fx.ApplyTrustedBudget
     | fx.ApplyRecoveryBudget
     | fx.RemoveRecoveryBudget

@@ -11,8 +11,8 @@ from typing import Any
 from ccf_operator.api.spec import CCFNetworkSpec, Member, PemSource, RecoveryRole
 from ccf_operator.domain.observation import MemberFiles, SpecReferences
 from ccf_operator.model import user_keys
+from ccf_operator.model.text import to_json
 from ccf_operator.model.user_text import BadInput, decode_text
-from ccf_operator.render.config_map import to_json
 
 SIZE_LIMIT = 900_000
 """The maximum total bytes of the constitution and the members' files and data. They share one ConfigMap with CCF's
@@ -40,6 +40,8 @@ def needed_config_maps(spec: CCFNetworkSpec) -> frozenset[str]:
     """Return the names of the ConfigMaps that the spec refers to."""
     sources = [s for m in spec.members for s in (m.certificate, m.encryption_public_key) if s is not None]
     refs = {source.config_map_key_ref.name for source in sources if source.config_map_key_ref is not None}
+    if spec.confidential is not None:
+        refs.add(spec.confidential.security_policy.config_map_key_ref.name)
     return frozenset({spec.constitution.config_map_ref.name, *refs})
 
 

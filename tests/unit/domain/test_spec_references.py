@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
 
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.controller.observe.spec_references import SIZE_LIMIT, needed_config_maps, resolve
+from ccf_operator.domain.spec_references import SIZE_LIMIT, needed_config_maps, resolve
 
 
 def _certificate() -> str:

@@ -13,11 +13,14 @@ RESULTS := build/results$(if $(SUITE),/$(SUITE))
 SELECTION_quick := quick
 SELECTION_slow := not quick
 SELECTION = $(SELECTION_$(SUITE))
+NOT_EXTENDED = not extended$(if $(SUITE), and $(SELECTION))
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml
 # A test that hangs prints its stack and fails, so that later levels still run. The limit allows for building Kubernetes.
 DEADLINE = -o faulthandler_timeout=$(or $(TEST_SECONDS),2400) -o faulthandler_exit_on_timeout=true
 # Tests start Python hundreds of times. Without the bytecode cache, each start would recompile the project.
 unexport PYTHONDONTWRITEBYTECODE
+# Tests also start kubectl and helm hundreds of times. Less garbage collection makes each start faster.
+export GOGC ?= 400
 SCENARIO ?=
 LANES ?= 3
 STAMP := $(VENV)/.installed-$(shell cat requirements-dev.lock pyproject.toml | sha256sum | cut -c1-16)
@@ -29,11 +32,11 @@ LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 
 test: ## Run the quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
-	@$(LEVELS) quick unit component simulation contract integration e2e
+	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component simulation contract integration e2e
 
 test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
-	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow simulation tooling contract integration e2e
+	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow "simulation&" tooling contract integration e2e
 	@$(MAKE) --no-print-directory docs-site
 
 # Installing packages, checking types and building images each use one CPU, so the suites run them concurrently with
@@ -66,8 +69,9 @@ component: $(STAMP) ## Run the tests in tests/unit that start processes or serve
 	$(PYTEST) --numprocesses=logical --dist=worksteal -m component \
 		$$(grep -rl --include='test_*.py' pytest.mark.component tests/unit)
 
-# The slow suite repeats the random histories, which Hypothesis marks, with more examples.
-SIMULATIONS_quick := not exhaustive
+# The slow suite repeats the random histories, which Hypothesis marks, with more examples. `make test test-slow` therefore
+# runs them only there.
+SIMULATIONS_quick := not exhaustive$(if $(SLOW_SUITE), and not hypothesis)
 SIMULATIONS_slow := hypothesis or exhaustive
 
 simulation: $(STAMP) ## Run fixed and random histories and all mutations. HISTORIES=n sets the random histories of each kind (default 20)
@@ -96,13 +100,13 @@ contract: $(STAMP) ## Compare the simulator with recordings and ledgers of real 
 INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
 
 integration: $(STAMP) ## Test the operator against real API servers, one per CPU. CCF_VERSION=6.0.28 selects the simulated version
-	$(INTEGRATION) -m "$(SELECTION)"
+	$(INTEGRATION) -m "$(NOT_EXTENDED)"
 
 # Keep the collection order, so that the scenarios marked `alone` run last.
 SCENARIOS = $(PYTEST) --numprocesses=$(LANES) --dist=loadgroup --no-loadscope-reorder e2e
 
 e2e: $(STAMP) ## Run the scenarios of both suites on real kubelets. SCENARIO=word filters by name. See e2e/README.md for other variables
-	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "not extended$(if $(SUITE), and $(SELECTION))")
+	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "$(NOT_EXTENDED)")
 
 e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.0.28 and 7.0.24. CCF_VERSION=… selects one version
 	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \
@@ -112,7 +116,7 @@ e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.
 		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \
 	done; exit $${failed:-0}
 
-bench: $(STAMP) ## Compare the operator's recovery time with a script that makes no decisions. RUNS=n repeats each (default 5)
+bench: $(STAMP) ## Compare the recovery time of the operator, of member agents and of a script that makes no decisions. RUNS=n repeats each (default 5)
 	$(BIN)/python -m e2e.bench $(if $(RUNS),--runs $(RUNS))
 
 bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB)
@@ -127,7 +131,7 @@ bench-rollout: $(STAMP) ## Compare a rollout with a script that replaces nodes w
 bench-backup: $(STAMP) ## Measure commit latency during a backup, and compare a restore with rclone (must be installed). SIZE=1GB
 	$(BIN)/python -m e2e.bench.backup $(if $(SIZE),--size $(SIZE))
 
-demo: $(STAMP) ## Watch a network lose quorum and recover. Uses your kubeconfig with CLUSTER=existing, or without root or Go, and prompts first
+demo: $(STAMP) ## Watch a network lose quorum, and member agents reopen it. Uses your kubeconfig with CLUSTER=existing, or without root or Go, and prompts first
 	$(BIN)/python -m e2e.demo
 
 demo-clean: $(STAMP) ## Remove what the demo created, but not the cluster. Selects the cluster as `make demo` does
@@ -142,7 +146,7 @@ cluster-down: ## Remove the local test cluster completely
 plugin: $(STAMP) ## Install the kubectl plugin `kubectl ccf` in .venv/bin
 	@echo "export PATH=$(CURDIR)/$(BIN):\$$PATH"
 
-release: ## Build the image (with buildah), plugin, krew manifest, chart, install.yaml and SBOMs in build/release. OPERATOR_IMAGE=… sets install.yaml's image
+release: ## Build the image (with buildah), plugin, krew manifest, both charts, install.yaml and SBOMs in build/release. OPERATOR_IMAGE=… sets install.yaml's image
 	$(PYTHON) -m venv --clear build/release-tools
 	build/release-tools/bin/pip install --quiet --disable-pip-version-check --require-hashes -r hack/requirements/release.lock
 	build/release-tools/bin/python -m hack.release build/release

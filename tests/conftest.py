@@ -3,12 +3,27 @@
 from __future__ import annotations
 
 import gc
+import os
 
 import pytest
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "component: a test in tests/unit that is too slow for `make unit`")
+    if "CCF_SOAK" not in os.environ:
+        _ignore_local_constants()
+
+
+def _ignore_local_constants() -> None:
+    """Make the examples of a derandomized Hypothesis test depend only on the test and its strategies.
+
+    Hypothesis also draws the literals of every project module that the process has imported, so an unrelated change or
+    another selection of tests would change the examples. It has no setting for this. tests/unit/test_fixed_examples.py
+    fails if a new release needs another way.
+    """
+    providers._get_local_constants = Constants
 
 
 def pytest_collection_finish() -> None:

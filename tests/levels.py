@@ -2,6 +2,9 @@
 
 Usage: levels.py SUITE LEVEL... Every level runs even if an earlier one failed, so that one run shows every failure.
 The exit status is 1 if any level failed.
+
+A level whose name ends in `&` runs in the background at the lowest priority, and uses the CPU time that the other
+levels leave idle. Its tests must not depend on time.
 """
 
 from __future__ import annotations
@@ -10,6 +13,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
 from xml.etree import ElementTree
@@ -41,12 +45,17 @@ class Level:
         return f"{self.name:12} {'BROKEN' if self.broken else counts} in {self.seconds:.0f} s{worked}"
 
 
-def run(suite: str, name: str) -> Level:
+def run(suite: str, name: str, background: bool = False) -> Level:
     """Run the suite's part of one level by its make target, and read the results."""
     for report in _reports(suite, name):
         report.unlink()
     started, before = time.monotonic(), processor_times(PROCESSORS.read_text())
-    done = subprocess.run(["make", "--no-print-directory", name, f"SUITE={suite}"], check=False)
+    command = ["make", "--no-print-directory", name, f"SUITE={suite}"]
+    if background:
+        done = subprocess.run(["nice", "-n", "19", *command], capture_output=True, text=True, check=False)
+        print(f"\n{done.stdout}{done.stderr}", flush=True)
+    else:
+        done = subprocess.run(command, check=False)
     worked, idle = (now - then for now, then in zip(processor_times(PROCESSORS.read_text()), before, strict=True))
     found = read(name, _reports(suite, name), done.returncode, time.monotonic() - started)
     return replace(found, busy=worked / max(1, worked + idle))
@@ -83,7 +92,10 @@ def slowest(suites: Iterable[ElementTree.Element]) -> tuple[tuple[str, float], .
 
 def main(suite: str, names: list[str]) -> int:
     """Run the named levels; 0 if all passed."""
-    levels = [run(suite, name) for name in names]
+    with ThreadPoolExecutor() as pool:
+        background = [pool.submit(run, suite, name.removesuffix("&"), True) for name in names if name.endswith("&")]
+        levels = [run(suite, name) for name in names if not name.endswith("&")]
+        levels += [one.result() for one in background]
     for level in levels:
         print(f"\nslowest of {level.name}:")
         for test, seconds in level.slowest:

@@ -53,7 +53,8 @@ def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()
     command = [program, *([f"--kubeconfig={kubeconfig}"] if kubeconfig else []), *flags]
     command += ["proxy", f"--unix-socket={socket}"]
     # It ends with its standard input: so it does even if this process is killed.
-    with_us = ["sh", "-c", '"$@" & read -r _; kill $!', "sh", *command]
+    # The shell must survive Ctrl-C to stop it, because a background command ignores that signal.
+    with_us = ["sh", "-c", 'trap "" INT QUIT; "$@" & read -r _; kill $!', "sh", *command]
     proxy = subprocess.Popen(with_us, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def end() -> None:

@@ -18,6 +18,7 @@ from required_actions import required
 NewNetwork = Callable[..., Network]
 
 
+@pytest.mark.extended
 def test_the_winner_killed_before_the_opening_is_committed(network: NewNetwork) -> None:
     """CCF before 7.0.18 cannot leave what follows (CCF facts §8.8): that is said, and a new attempt begins."""
     bank = network().busy()

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from e2e.harness.network import Network, Setting, bent
 
 NewNetwork = Callable[..., Network]
@@ -19,6 +21,7 @@ DEADLINE = 10.0
 PATIENCE = {"candidateDeadline": f"{DEADLINE:g}s"}
 
 
+@pytest.mark.extended
 def test_a_candidate_that_crashes_holds_nobody_up(network: NewNetwork, setting: Setting) -> None:
     bank = network(spec=_with_a_bent_candidate(setting, CRASH)).busy()
     volume = _lose_all(bank)

@@ -26,6 +26,7 @@ def test_all_pods_deleted_at_once(network: NewNetwork) -> None:
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 def test_the_spec_edited_in_the_middle_of_a_recovery(network: NewNetwork) -> None:
     bank = network(spec={"pods": {"hostSpread": "Preferred"}}).busy()
     bank.kill(*bank.trusted()[:2])
@@ -38,6 +39,7 @@ def test_the_spec_edited_in_the_middle_of_a_recovery(network: NewNetwork) -> Non
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 def test_recovery_switched_off_and_on_in_the_middle(network: NewNetwork, setting: Setting) -> None:
     """Candidates that never answer hold the recovery where it is, until the command is corrected."""
     command = bent(setting, f"if grep -qs '\"Recover\"' /config/config.json; then {SILENT}; fi")

@@ -117,6 +117,7 @@ def test_machines_cut_off_from_the_api_server_longer_than_the_eviction_time_are_
     bank.check_nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_a_survivor_that_cannot_be_fenced_is_done_without(network: NewNetwork) -> None:
     bank = network(spec=HURRIED).busy()

@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from e2e.harness.network import Network
 
 NewNetwork = Callable[..., Network]
@@ -13,6 +15,7 @@ NewNetwork = Callable[..., Network]
 OFTEN = {"storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": "10KB"}}
 
 
+@pytest.mark.extended
 def test_a_ledger_that_rots_is_found_and_its_node_replaced(network: NewNetwork) -> None:
     bank = network(spec=OFTEN).busy()
     bank.write(150)

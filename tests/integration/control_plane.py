@@ -176,8 +176,8 @@ class StartError(Exception):
 
 
 @contextmanager
-def running(binaries: Path, directory: Path, operator_user: str) -> Iterator[ControlPlane]:
-    """Start both, wait until the API server is ready, and stop both on leaving.
+def running(binaries: Path, directory: Path, operator_user: str, *flags: str) -> Iterator[ControlPlane]:
+    """Start both, wait until the API server is ready, and stop both on leaving. `flags` go to the API server.
 
     Ports are chosen free a moment before they are bound; if another process was faster, all is begun again.
     """
@@ -186,7 +186,7 @@ def running(binaries: Path, directory: Path, operator_user: str) -> Iterator[Con
         here.mkdir(parents=True)
         with ExitStack() as stack:
             try:
-                control_plane = _start(stack, binaries, here, operator_user)
+                control_plane = _start(stack, binaries, here, operator_user, flags)
             except StartError:
                 if attempt == _ATTEMPTS - 1:
                     raise
@@ -195,7 +195,9 @@ def running(binaries: Path, directory: Path, operator_user: str) -> Iterator[Con
             return
 
 
-def _start(stack: ExitStack, binaries: Path, directory: Path, operator_user: str) -> ControlPlane:
+def _start(
+    stack: ExitStack, binaries: Path, directory: Path, operator_user: str, flags: tuple[str, ...]
+) -> ControlPlane:
     client_port, peer_port, api_port = _free_ports(3)
     etcd_url = f"http://127.0.0.1:{client_port}"
     peer_url = f"http://127.0.0.1:{peer_port}"
@@ -248,6 +250,7 @@ def _start(stack: ExitStack, binaries: Path, directory: Path, operator_user: str
             f"--service-account-signing-key-file={key_file}",
             "--endpoint-reconciler-type=none",
             "--watch-cache=true",
+            *flags,
         ],
     )
     certificate = directory / "pki" / "apiserver.crt"

@@ -35,7 +35,9 @@ class OperatorProcess:
 
 
 @contextmanager
-def operator(kubeconfig: Path, namespace: str, log: Path, **environment: str) -> Iterator[OperatorProcess]:
+def operator(
+    kubeconfig: Path, namespace: str, log: Path, python: str = sys.executable, /, **environment: str
+) -> Iterator[OperatorProcess]:
     """An operator that watches one namespace, with more of an `environment`; ended on leaving, if it still runs."""
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
@@ -51,7 +53,7 @@ def operator(kubeconfig: Path, namespace: str, log: Path, **environment: str) ->
     }
     with log.open("ab") as output:
         process = subprocess.Popen(
-            [sys.executable, "-m", "ccf_operator"], env=variables, stdout=output, stderr=subprocess.STDOUT
+            [python, "-m", "ccf_operator"], env=variables, stdout=output, stderr=subprocess.STDOUT
         )
     running = OperatorProcess(process, log, port)
     try:

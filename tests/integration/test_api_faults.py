@@ -12,6 +12,7 @@ from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError
 from integration.world.audit import pods_made_twice
+from integration.world.network_watch import PATIENCE
 from integration.world.operators import RunningOperator
 from integration.world.proxy import Call, Refused, Severed
 from integration.world.world import MILESTONES, World
@@ -41,6 +42,7 @@ async def test_a_storm_of_writes_by_others_costs_time_and_nothing_else(world: Wo
     assert pods_made_twice(world.watch) == []
 
 
+@pytest.mark.extended
 async def test_somebody_who_annotates_the_network_without_a_pause_starves_nobody(world: World) -> None:
     async def annotate() -> None:
         for number in itertools.count():
@@ -199,6 +201,6 @@ async def _version(api: Api, world: World) -> str:
 
 async def _watch_from(world: World, version: str) -> None:
     collection = world.path.rpartition("/")[0]
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(PATIENCE):
         async for _ in world.api.changes(collection, version):
             pass

@@ -98,8 +98,8 @@ async def test_a_candidate_that_never_comes_to_an_end_times_out_alone(world: Wor
         await world.watch.until("the others have recovered", lambda s: _results(s).count("Recovered") == 2)
         await _set_deadline(world, "5s")
         await world.watch.until("that it is over", lambda s: _candidate(s, volume).get("result") == "TimedOut")
-        await world.api.patch(world.path, {"spec": {"recovery": {"mode": "Automatic"}}})
-        await _set_deadline(world, "10m")  # joiners are waited for as long
+        # One patch, because the deadline also limits the wait for the joiners that the automatic choice starts.
+        await world.api.patch(world.path, {"spec": {"recovery": {"mode": "Automatic", "candidateDeadline": "10m"}}})
         await world.recovered()
 
     await world.nothing_is_missing()

@@ -32,7 +32,7 @@ Create = Callable[..., dict[str, Any]]
 
 def _render(helm: Helm, *arguments: str) -> list[dict[str, Any]]:
     text = helm("template", "ccf-operator", str(CHART), "--namespace", OPERATOR_NAMESPACE, *arguments)
-    return [document for document in yaml.safe_load_all(text) if document]
+    return [document for document in yaml.load_all(text, yaml.CSafeLoader) if document]
 
 
 def _one(documents: list[dict[str, Any]], kind: str) -> dict[str, Any]:
@@ -78,6 +78,18 @@ def test_pods_pass_the_restricted_standard(helm: Helm, control_plane: ControlPla
         }
         done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(pod))
         assert done.returncode == 0, done.stderr
+
+
+def test_the_uninstall_hook_follows_the_settings_of_the_operator(helm: Helm) -> None:
+    values = "priorityClassName=high,resources.limits.cpu=1,podLabels.team=a,nodeSelector.pool=b,imagePullSecrets={c}"
+    documents = _render(helm, "--set", values)
+    hook, operator = (_one(documents, kind)["spec"]["template"] for kind in ("Job", "Deployment"))
+    for field in ("priorityClassName", "nodeSelector", "imagePullSecrets", "securityContext"):
+        assert hook["spec"][field] == operator["spec"][field]
+    assert hook["metadata"]["labels"]["team"] == "a"
+    assert hook["spec"]["containers"][0]["resources"] == operator["spec"]["containers"][0]["resources"]
+    own = _one(_render(helm, "--set", "uninstallGuard.resources.limits.cpu=1"), "Job")["spec"]["template"]
+    assert own["spec"]["containers"][0]["resources"] == {"limits": {"cpu": 1}}
 
 
 def test_the_deployment_runs_one_operator_and_cannot_write_its_file_system(helm: Helm) -> None:
@@ -144,7 +156,12 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
     (container,) = json.loads(shown)["spec"]["template"]["spec"]["containers"]
     assert {"name": "CCF_OPERATOR_LOG_LEVEL", "value": "debug"} in container["env"]
     own = {one["name"]: one["valueFrom"]["fieldRef"]["fieldPath"] for one in container["env"] if "valueFrom" in one}
-    assert own == {"POD_NAME": "metadata.name", "POD_NAMESPACE": "metadata.namespace", "NODE_NAME": "spec.nodeName"}
+    assert own == {
+        "POD_NAME": "metadata.name",
+        "POD_NAMESPACE": "metadata.namespace",
+        "POD_IP": "status.podIP",
+        "NODE_NAME": "spec.nodeName",
+    }
     helm("uninstall", *release, "--no-hooks", "--wait=hookOnly")
     assert control_plane.kubectl("get", "crd", "ccfnetworks.ccf.dev").returncode == 0
     assert control_plane.kubectl("get", "--namespace", namespace, "deployment/ccf-operator").returncode != 0
@@ -153,7 +170,7 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
 @pytest.fixture
 def namespaced_rights(helm: Helm, control_plane: ControlPlane, namespace: str) -> str:
     """The chart's rights for the test's namespace only; its name."""
-    _grant(control_plane, _render(helm, "--set", f"watchNamespaces={{{namespace}}}"))
+    _grant(control_plane, _render(helm, "--set", f"watchNamespaces={{{namespace}}},crd.install=false"))
     return namespace
 
 

@@ -25,6 +25,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from ccf_operator.ccf.node_client import ask
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
+from ccf_operator.member.findings import CheckName
 from integration.control_plane import ControlPlane
 from integration.orphaned_volumes import collect_garbage, create_again, decidable
 from integration.world.network_watch import NetworkWatch
@@ -175,6 +176,24 @@ async def at(
         yield Workstation(world, control_plane, keys, people, given)
 
 
+async def test_a_virtual_service_opens_only_if_the_policy_accepts_virtual(at: Workstation) -> None:
+    await at.start("alice", nodes=1)
+    await at.as_member("alice", "ack")
+    shown = await at.ccf("attestation", "bank", "-o", "json")
+    [node] = json.loads(shown.out)["nodes"]
+    outcomes = {one["name"]: one["outcome"] for one in node["checks"]}
+    assert shown.code == Exit.UNSAFE
+    assert outcomes == {"Platform": "Failed", "KeyBinding": "Passed", "HostData": "NotChecked"}
+
+    policy = at.directory / "policy.yaml"
+    policy.write_text(f"acceptVirtual: true\nhostData: [{'0' * 64}]")
+    refused = await at.ccf("open", "bank", *at.keys("alice"), "--yes", "--policy", str(policy))
+    assert (refused.code, await proposals(at)) == (Exit.UNSAFE, [])
+    policy.write_text(f"acceptVirtual: true\nhostData: [{node['checks'][-1]['detail'].split()[-1]}]")
+    await at.as_member("alice", "open", "--policy", str(policy))
+    await at.world.running(1)
+
+
 @pytest.mark.quick
 async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation) -> None:
     await at.start(*NAMES, threshold=2)
@@ -234,6 +253,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     assert another.code == Exit.UNSAFE, another.err
     shown = await at.as_member("alice", "open", "--known-service", str(known), "--known-txid", recovered)
     assert at.world.watch.attempt["winner"]["txID"] in shown
+    assert [name for name in CheckName if f"{name}:" not in shown] == []
     await at.elsewhere("carol", "open", "--known-service", str(known))
     await at.as_member("carol", "submit-share", "--enc-key", at.file("carol_enc_privk.pem"))
     await at.world.watch.until(

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from integration.crashes import Mortal
 from integration.world.audit import pods_made_twice
 from integration.world.world import MILESTONES, World
 
 
+@pytest.mark.extended
 async def test_an_operator_killed_over_and_over_goes_on(world: World) -> None:
     mortal = Mortal(world)
     living = asyncio.create_task(mortal.live())

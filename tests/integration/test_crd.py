@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from pydantic import BaseModel
 
-from ccf_operator.api import ccf_settings, owned_keys
+from ccf_operator.api import ccf_settings, exposure, owned_keys
 from ccf_operator.api.cel_rules import PATTERNS
 from ccf_operator.api.compatibility import from_stored, to_stored
 from ccf_operator.api.spec import (
@@ -119,6 +119,19 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(serviceConfiguration={"maximumNodeCertificateValidityDays": 90}),
         message_of(".spec", "nodeValidityDays"),
     ),
+    **{
+        f"{name} Service: {text}": (minimal(services={name: settings}), message_of(f".spec.services.{name}", text))
+        for name, settings, text in (
+            ("client", {"annotations": {"ccf.dev/network-uid": "1"}}, "startsWith"),
+            ("governance", {"annotations": {"not a key": "1"}}, "lowerAscii"),
+            ("client", {"loadBalancerSourceRanges": ["192.0.2.0/24"]}, "has(self.loadBalancerSourceRanges)"),
+            ("governance", {"externalTrafficPolicy": "Local"}, "has(self.externalTrafficPolicy)"),
+        )
+    },
+    "source range without a prefix length": (
+        minimal(services={"client": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["192.0.2.7"]}}),
+        PATTERNS[exposure.IPV4_RANGE_PATTERN],
+    ),
     "unknown mode": (minimal(recovery={"mode": "Auto"}), '"Automatic", "Manual", "Disabled"'),
     "duration without unit": (minimal(recovery={"quorumLossWindow": "30"}), PATTERNS[DURATION_PATTERN]),
     **{
@@ -180,6 +193,10 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
     "two ways of spreading over the same": (
         minimal(pods={"topologySpreadConstraints": [{"topologyKey": "rack"}, {"topologyKey": "rack", "maxSkew": 2}]}),
         "Duplicate value",
+    ),
+    "a fixed and an assigned user": (
+        minimal(pods={"userAssignment": "Platform", "runAsUser": 2000}),
+        message_of(".spec.pods", "userAssignment"),
     ),
     "root": (minimal(pods={"runAsUser": 0}), "greater than or equal to 1"),
     "a field that does not exist": (minimal(node=5), 'unknown field "spec.node"'),
@@ -244,7 +261,8 @@ CHANGES: dict[str, tuple[dict[str, Any], str]] = {
         {"storage": {"storageClassName": "fast", "size": "9.5Gi"}},
         message_of("", "quantity(oldSelf.spec.storage.size)"),
     ),
-    "user": ({"pods": {"runAsUser": 2000}}, message_of("", "runAsUser")),
+    "user": ({"pods": {"runAsUser": 2000}}, message_of("", "runAsUser in [")),
+    "user assignment": ({"pods": {"userAssignment": "Platform"}}, message_of("", "userAssignment")),
     "subject": ({"serviceSubjectName": "CN=Bank"}, message_of("", "serviceSubjectName")),
     "claims of signatures": (
         {"coseSignatures": {"issuer": "a", "subject": "b"}},
@@ -288,8 +306,41 @@ def test_what_a_service_was_not_made_of_yet_can_be_corrected(
     assert says not in output
 
 
-def _say_that_there_is_a_service(control_plane: ControlPlane, namespace: str) -> None:
-    status = json.dumps({"status": {"service": {"publicKey": "0" * 64}, "runAsUser": 1000}})
+def test_an_assigned_user_can_become_the_fixed_user(control_plane: ControlPlane, namespace: str) -> None:
+    assert _apply(control_plane, namespace, minimal(pods={"userAssignment": "Platform"}))[0] == 0
+    _say_that_there_is_a_service(control_plane, namespace, user=1_000_680_000)
+    assert _apply(control_plane, namespace, minimal(nodes=5, pods={"userAssignment": "Platform"}))[0] == 0
+    assert message_of("", "userAssignment") in _apply(control_plane, namespace, minimal())[1]
+    code, output = _apply(control_plane, namespace, minimal(pods={"runAsUser": 1_000_680_000}))
+    assert code == 0, output
+
+
+def test_values_that_never_took_effect_can_be_corrected(control_plane: ControlPlane, namespace: str) -> None:
+    def accepted(**change: Any) -> bool:
+        patch = ("--type=merge", "--dry-run=server", "-p", json.dumps({"spec": change}))
+        return control_plane.kubectl("patch", "ccf", "bank", "--namespace", namespace, *patch).returncode == 0
+
+    mistyped = minimal(storage={"size": "20Ti", "accessMode": "ReadWriteOncePod"})
+    assert _apply(control_plane, namespace, mistyped)[0] == 0
+    _say_that_there_is_a_service(
+        control_plane, namespace, storage={"minimumSize": "10Gi", "accessMode": "ReadWriteOnce"}
+    )
+    assert [accepted(storage={"size": size}) for size in ("20Gi", "10240Mi", "10G")] == [True, True, False]
+    assert accepted(storage={"accessMode": "ReadWriteOnce"})
+
+    restored = {"publicKey": "0" * 64, "adoptedFrom": ["uid"]}
+    _say_that_there_is_a_service(control_plane, namespace, service=restored)
+    assert accepted(serviceSubjectName="CN=Bank", serviceConfiguration={"recentCoseProposalsWindowSize": 7})
+    assert not accepted(members=[member("bob")])
+    _say_that_there_is_a_service(control_plane, namespace, adopted=ADOPTED)
+    assert accepted(members=[member("bob")], constitution={"configMapRef": {"name": "another"}}, recoveryThreshold=1)
+
+
+ADOPTED = {"decision": "adopt", "networkUids": ["uid"], "at": "2026-01-01T00:00:00Z"}
+
+
+def _say_that_there_is_a_service(control_plane: ControlPlane, namespace: str, user: int = 1000, **more: Any) -> None:
+    status = json.dumps({"status": {"service": {"publicKey": "0" * 64}, "runAsUser": user, **more}})
     done = control_plane.kubectl(
         "patch", "ccf", "bank", "--namespace", namespace, "--subresource=status", "--type=merge", "-p", status
     )

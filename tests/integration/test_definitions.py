@@ -20,6 +20,7 @@ from integration.control_plane import running as control_plane_running
 from integration.manifests import minimal
 from integration.objects import first_pod, provide, settled, until
 from integration.operator_process import OperatorProcess, operator
+from integration.plain_http import plain_client
 from integration.world.proxy import ApiProxy, kubeconfig
 
 Raw = dict[str, Any]
@@ -51,7 +52,7 @@ class Ground:
 
     async def says(self) -> Raw:
         """What the operator says of whether it is ready."""
-        async with httpx.AsyncClient() as client:
+        async with plain_client() as client:
             try:
                 answer = await client.get(f"http://127.0.0.1:{self.process.health_port}/readyz")
             except httpx.TransportError:
@@ -72,7 +73,7 @@ class Ground:
             return said.get("ready") is False and named in " ".join(said["problems"])
 
         await until(f"an operator that misses {named}", probe)
-        async with httpx.AsyncClient() as client:
+        async with plain_client() as client:
             assert (await client.get(f"http://127.0.0.1:{self.process.health_port}/healthz")).status_code == 200
 
     async def told(self, namespace: str, reason: str) -> str:
@@ -186,7 +187,7 @@ async def test_nothing_is_done_on_an_old_definition_and_the_field_is_named(
         await first_pod(gateway, namespace)
 
 
-@pytest.mark.parametrize("field", ["status.nodes", "status.nodes[].podUid"])
+@pytest.mark.parametrize("field", [pytest.param("status.nodes", marks=pytest.mark.extended), "status.nodes[].podUid"])
 async def test_a_definition_cut_down_under_a_running_operator_stops_it_and_costs_nothing(
     all_kinds: None, ground: Ground, gateway: Gateway, namespace: str, field: str
 ) -> None:

@@ -112,7 +112,7 @@ async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_an
     world: World,
 ) -> None:
     await world.operator()
-    await world.open(recovery={"quorumLossWindow": "1s", "startDeadline": "5s"})
+    await world.open()
     await world.write()
     [claim, *_] = sorted(volumes := await bound(world))
     path = f"/api/v1/persistentvolumes/{volumes[claim]}"

@@ -8,10 +8,12 @@ import json
 import pytest
 from rich.console import Console
 
-from e2e.demo import existing_cluster
+from e2e.demo import existing_cluster, manifests
+from e2e.demo.agent_pods import AgentPods
 from e2e.demo.consent import select_target
 from e2e.demo.screen import Screen
-from e2e.harness.environment import NotReady
+from e2e.harness.environment import NotReady, existing_setting
+from e2e.harness.network import Network
 from hack import install_manifest
 from integration.conftest import OPERATOR_USER
 from integration.control_plane import running
@@ -49,3 +51,23 @@ def test_it_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(binarie
         existing_cluster.remove(target, variables, screen)
         remaining = json.loads(kubectl.run("get", *installed, "namespace/ccf-demo", "-o", "json"))["items"]
         assert [one["metadata"].get("deletionTimestamp") for one in remaining] == [None] * (len(installed) + 1)
+
+        # The API server accepts the demo's agents, and each of their objects has the demo's label.
+        network = Network(existing_setting(target.kubectl, "ccf:1"))
+        agents = AgentPods(network, manifests.find_helm(), "example.test/operator:1", "disk")
+        certificate = network.consortium.members[0].certificate_pem
+        with pytest.raises(NotReady, match="Virtual"):
+            agents.objects(certificate, {"virtual": {"hostData": []}})
+        objects = agents.objects(certificate, {"virtual": {"hostData": ["1" * 64]}})
+        manifests.create(target.kubectl, objects)
+        kinds = "statefulsets,pvc,configmaps,services,serviceaccounts,secrets"  # the kinds that the prompt lists
+        assert len(target.kubectl.run("get", kinds, existing_cluster.OWNED, "-o", "name").split()) == len(objects) == 18
+
+        # The demo refuses the CRD of a release without the governance Service.
+        kubectl.run("label", "namespace", "ccf-demo", f"{manifests.LABEL}={manifests.OWNER}")
+        kubectl.run("delete", "deployment", "ccf-operator")
+        services = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/services"
+        patch = json.dumps([{"op": "remove", "path": services}])
+        kubectl.run("patch", "crd", existing_cluster.NETWORKS, "--type=json", "--patch", patch)
+        with pytest.raises(NotReady, match=existing_cluster.NETWORKS):
+            existing_cluster.install(target, variables, screen, print)

@@ -1,4 +1,4 @@
-"""The operator's metrics and alerts, read by a real Prometheus, and sent on by a real Alertmanager."""
+"""Tests the operator's metrics and the alerts of both charts with a real Prometheus and a real Alertmanager."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import socket
 import subprocess
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -23,14 +23,18 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.controller import health
 from ccf_operator.controller.metrics import Metrics
+from ccf_operator.domain.backups.schedule_metrics import measure_schedule
+from ccf_operator.domain.backups.schedules import decide_schedule
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.kube.gateway import Gateway
 from debian import unpacked
+from integration.agent_chart import render
 from integration.conftest import CHART
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import operator
+from unit.domain.backups.given_schedule import backup, failed, hour, view
 from unit.simulation import scenarios
 
 ALERTS = CHART / "alerts.yaml"
@@ -66,11 +70,21 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"
 
 
+def measure_backups(metrics):
+    """Give the network a verified backup, and a schedule that is not overdue by the real clock."""
+    now = datetime.now(UTC)
+    seen = view(one := backup((now - hour(0)) // timedelta(hours=1)), now=now, schedule="@every 24h")
+    values = measure_schedule(seen.spec, decide_schedule(seen).status, now)
+    metrics.schedule_measured("prod", "hourly", "2", "bank", values)
+    metrics.backup_verified("prod", one)
+
+
 def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() -> None:
     history, metrics = scenarios.opened(), Metrics()
     history.status = with_room_and_expiry(history.status, history.now)
     history.settle()
     metrics.network_measured("1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status)))
+    measure_backups(metrics)
     exported = [sample for family in metrics.registry.collect() for sample in family.samples]
     for rule in (rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]):
         selectors = re.findall(r"(\w*_\w+)\b(?![(=])(?:\{(.*?)\})?", rule["expr"])
@@ -165,13 +179,103 @@ def test_alerts_fire_and_resolve_along_a_recovery(programs: Path, tmp_path: Path
             }
             for alert, (series, values) in CAUSES.items()
         ),
+        *(
+            {
+                "interval": "1m",
+                "input_series": [
+                    {"series": LEADS, "values": "1x130"},
+                    {"series": f'ccf_network_survives_loss{{{BANK},domain="zone"}}', "values": "1x9 0x89 1x30"},
+                    {"series": f'ccf_network_survival_expected{{{BANK},domain="zone"}}', "values": f"{expected}x130"},
+                    {"series": f'ccf_network_survives_loss{{{BANK},domain="host"}}', "values": "1x130"},
+                    {"series": f'ccf_network_survival_expected{{{BANK},domain="host"}}', "values": "1x130"},
+                ],
+                "promql_expr_test": [firing(30), firing(90, *alerts), firing(120)],
+            }
+            for expected, alerts in ((1, ["CCFPlacementAtRisk"]), (0, []))
+        ),
     ]
-    test = {"rule_files": [str(ALERTS)], "evaluation_interval": "1m", "tests": cases}
+    check_alerts(programs, tmp_path, cases)
+
+
+def check_alerts(programs, tmp_path, cases, rules=ALERTS):
+    test = {"rule_files": [str(rules)], "evaluation_interval": "1m", "tests": cases}
     (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(test))
     done = subprocess.run(
         [programs / "promtool", "test", "rules", tmp_path / "alerts.yaml"], capture_output=True, text=True
     )
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def schedule_case(backups, expected, **spec):
+    """Return a promtool test of a schedule that is created at 11:30. `expected` has the alerts at each later hour."""
+    start, minutes = hour(11.5), round((max(expected) - 11.5) * 60)
+    series, status = {}, None
+    for minute in range(0, minutes + 1, 5):
+        now = start + timedelta(minutes=minute)
+        seen = view(*(one for one in backups if one.scheduled_at <= now), now=now, status=status, **spec)
+        status = decide_schedule(seen).status
+        for metric, value in measure_schedule(seen.spec, status, start).items():
+            shift = start.timestamp() if metric.endswith("_seconds") and value else 0  # promtool's time starts at 0.
+            series.setdefault(metric, ["_"] * (minutes // 5 + 1))[minute // 5] = str(value - shift)
+    inputs = [{"series": f'{name}{{{BANK},schedule="hourly"}}', "values": " ".join(it)} for name, it in series.items()]
+    return {
+        "interval": "5m",
+        "input_series": [*inputs, {"series": LEADS, "values": f"1x{minutes // 5}"}],
+        "promql_expr_test": [firing(round((at - 11.5) * 60), *alerts) for at, alerts in expected.items()],
+    }
+
+
+def test_alerts_for_failing_and_overdue_backups(programs, tmp_path):
+    failing, overdue = "CCFBackupFailing", "CCFBackupOverdue"
+    unverified = [backup(at, verdict="NotRead", verify="None") for at in (12, 13, 14)]
+    cases = [
+        schedule_case(
+            [failed(12), failed(13), backup(14)], {12.1: [], 12.4: [failing], 13: [failing, overdue], 14.1: []}
+        ),
+        schedule_case(unverified, {14.9: [], 15.6: [], 16: [overdue]}, verify="None"),
+        schedule_case([backup(12)], {47: [], 49: [overdue]}, schedule="0 12 * * *"),
+        schedule_case([failed(12)], {13: [], 16: []}, suspend=True),
+        schedule_case([], {12: [failing], 16: [failing]}, schedule="0 25 * * *"),
+        schedule_case([], {12: [failing]}, network_exists=False),
+    ]
+    check_alerts(programs, tmp_path, cases)
+
+
+def agent_case(labels, changes, *expected):
+    """Return a promtool test of a healthy agent in which `changes` replaces some series."""
+    series = {
+        "up{%s}": "1x60",
+        'ccf_member_agent_check_failed{check="NoRollback",%s}': "0x60",
+        "ccf_member_agent_needs_member{%s}": "0x60",
+        "ccf_member_agent_last_witness_timestamp_seconds{%s}": "0+60x60",
+    } | changes
+    inputs = [{"series": name % labels, "values": values} for name, values in series.items()]
+    return {"interval": "1m", "input_series": inputs, "promql_expr_test": list(expected)}
+
+
+def test_the_alerts_of_a_member_agent(programs, helm, tmp_path):
+    objects = render(helm, {"metrics.prometheusRule.enabled": True})
+    rules = tmp_path / "rules.yaml"
+    rules.write_text(yaml.safe_dump(objects["PrometheusRule"]["spec"]))
+    job = objects["Service"]["metadata"]["name"]  # The Prometheus Operator names the job after the Service.
+    own = f'job="{job}",namespace="members"'
+    causes = [
+        ("CCFAgentCheckFailed", 'ccf_member_agent_check_failed{check="NoRollback",%s}', "0x9 1x29 0x20"),
+        ("CCFAgentNeedsMember", "ccf_member_agent_needs_member{%s}", "0x9 1x29 0x20"),
+        ("CCFAgentWitnessStale", "ccf_member_agent_last_witness_timestamp_seconds{%s}", "0+60x9 540x29 2400+60x20"),
+        ("CCFAgentDown", "up{%s}", "1x9 0x29 1x20"),
+        ("CCFAgentDown", "up{%s}", "1x9 stale _x29 1x20"),
+    ]
+    cases = [
+        agent_case(own, {series: values}, firing(9), firing(35, alert), firing(50)) for alert, series, values in causes
+    ]
+    named = {"expr": "count by (check) (ALERTS)", "eval_time": "35m"}
+    cases[0]["promql_expr_test"].append(named | {"exp_samples": [{"labels": '{check="NoRollback"}', "value": 1}]})
+    # Another release's agent neither fires these alerts nor hides that this agent is missing.
+    failing = {series: values for _, series, values in causes[:3]}
+    for other in (f'job="{job}",namespace="other"', 'job="other",namespace="members"'):
+        cases.append(agent_case(other, failing, firing(35, "CCFAgentDown")))
+    check_alerts(programs, tmp_path, cases, rules)
 
 
 def impatient_alerts() -> dict[str, Any]:
@@ -306,6 +410,7 @@ async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs:
     history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
     notified: dict[str, str] = {}
+    measure_backups(metrics)
     async with (
         webhook(notified) as receiver,
         health.serving(port, lambda: 1, metrics.networks_measured, lambda: (), metrics.exposition),

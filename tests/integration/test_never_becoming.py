@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import threading
 from typing import Any
 
+import pytest
+
+from ccf_operator.domain.nodes.pod_progress import UNHEARD
+from ccf_operator.stage.reading import Reading
+from integration.objects import until
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
@@ -33,25 +39,50 @@ async def test_an_image_that_is_not_to_be_had_in_a_recovery_is_had_from_elsewher
     await world.watch.until("those that waited are forgotten", lambda s: not stuck & {one["name"] for one in s.nodes()})
 
 
-async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_it_comes_further(world: World) -> None:
-    await world.operator()
-    await world.open(recovery={"quorumLossWindow": "1s", "startDeadline": "1s", "candidateDeadline": "2s"})
-    for _ in range(10):
-        await world.write()
+async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_it_comes_further(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The test holds the stage containers, and moves their progress and the operator's clock in turn."""
+    operator = await world.operator()
+    await world.open(recovery={"quorumLossWindow": "1s", "startDeadline": "20m", "candidateDeadline": "20m"})
+    await world.write()
     await world.at_rest()
-    world.kubelet.trouble.cpu = 0.001
+    held: list[Reading] = []
+    released, enter = threading.Event(), Reading.enter
 
-    world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
-    await world.watch.until(
-        "a candidate is seen to come further",
-        lambda s: any((one.get("read") or {}).get("done") for one in candidates(s)),
-    )
+    def hold(reading: Reading, file: str) -> None:
+        held.append(reading)
+        released.wait()
+        enter(reading, file)
+
+    async def all_are_held() -> bool:
+        return len(held) == 3
+
+    async def report_progress(done: int) -> None:
+        for reading in held:
+            reading.reach(done)
+        await world.trigger_pass()
+        await world.watch.until(
+            f"all candidates have read {done} bytes",
+            lambda s: [(one.get("read") or {}).get("done") for one in candidates(s)] == [done] * 3,
+        )
+
+    monkeypatch.setattr(Reading, "enter", hold)
+    try:
+        world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
+        await until("three stage containers that read", all_are_held)
+        await report_progress(1)
+        nodes = {one["node"] for one in candidates(world.watch)}
+        # Two steps fit into one deadline, because a reconcile may have read the clock just before a step.
+        # All steps together exceed even the deadline of a pod that reports no progress.
+        for step in range(3 * UNHEARD):
+            operator.clock.advance(7 * 60)
+            await report_progress(2 + step)
+    finally:
+        released.set()
+
     await world.members_asked()
-    world.kubelet.trouble.cpu = None
-    assert {one["tries"] for one in candidates(world.watch)} == {0}
-    # With such deadlines members are asked before the joiners are there, and who comes after their vote is not trusted.
-    await world.watch.until(
-        "the joiners have joined", lambda s: sum(bool(it.get("joinedAt")) for it in s.nodes(attempt=1)) == 3
-    )
+    assert world.watch.attempt["winner"]["node"] in nodes
+    assert {(one["tries"], one.get("unstarted", 0)) for one in candidates(world.watch)} == {(0, 0)}
     await world.recovered()
     await world.nothing_is_missing()

@@ -268,6 +268,7 @@ async def test_nodes_that_run_or_may_run_on_are_asked_and_as_whom_they_are_known
         expected_node_id: str | None,
         timeout: float = 2.0,  # noqa: ASYNC109
         so_far: Callable[[NodeAnswers], None],
+        with_platform: bool = False,
     ) -> NodeAnswers:
         asked.append((host, port, expected_node_id or "anyone"))
         return NodeAnswers(reached=True)

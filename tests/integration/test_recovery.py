@@ -4,8 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from ccf_operator.model import labels
 from integration.world.audit import pods_made_twice
 from integration.world.world import World
+
+
+def selected_for_members(watch) -> set[str]:
+    return {name for name, pod in watch.pods.items() if labels.GOVERNANCE in pod["metadata"]["labels"]}
 
 
 @pytest.mark.quick
@@ -19,7 +24,13 @@ async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_com
     world.kubelet.kill(*lost)
     volumes = {world.kubelet.runs[name].claim for name in lost}
     ledgers = {name: digest for name, digest in world.files().items() if name.partition("/")[0] in volumes}
-    await world.recovered()
+    await world.members_asked()
+    winner = world.watch.attempt["winner"]
+    recovered = {node["name"] for node in world.watch.nodes(attempt=1) if node.get("joinedAt")}
+    await world.watch.until("members can reach the recovered service", lambda s: selected_for_members(s) == recovered)
+    backup = min(name for name in recovered if not world.leads(name))
+    await world.consortium.accept_recovery(world.node(backup), winner["serviceCertificate"])
+    await world.running()
 
     await world.nothing_is_missing()
     assert world.certificate() != before

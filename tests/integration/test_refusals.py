@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import httpx
 import pytest
 
-from ccf_operator.controller.observe.spec_references import SIZE_LIMIT
+from ccf_operator.domain.spec_references import SIZE_LIMIT
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError
 from integration.world.network_watch import NetworkWatch

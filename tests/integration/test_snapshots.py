@@ -59,6 +59,7 @@ async def has_all(world: World) -> None:
             await world.consortium.receipt(world.node(one["name"]), world.certificate(), entry.tx_id)
 
 
+@pytest.mark.extended
 async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_again(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10)

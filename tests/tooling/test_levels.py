@@ -1,6 +1,9 @@
 from __future__ import annotations
 
+import os
 from pathlib import Path
+
+import pytest
 
 import levels
 
@@ -34,3 +37,33 @@ def test_a_level_without_its_report_is_broken() -> None:
 def test_processors_work_or_are_idle() -> None:
     text = "cpu  100 5 50 800 40 3 2 1 7 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n"
     assert levels.processor_times(text) == (161, 840)
+
+
+MAKEFILE = """
+waiting: ; @timeout 60 cat pipe && echo "waiting $(SUITE) at niceness $$(nice)"; cp passed.xml results/slow/$@.xml
+other: ; @echo | timeout 60 tee pipe && cp passed.xml results/slow/$@.xml
+failing: ; @cp failed.xml results/slow/$@.xml; false
+"""
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    report(tmp_path)[0].rename(tmp_path / "passed.xml")
+    report(tmp_path, failures=1)[0].rename(tmp_path / "failed.xml")
+    (tmp_path / "Makefile").write_text(MAKEFILE)
+    (tmp_path / "results/slow").mkdir(parents=True)
+    os.mkfifo(tmp_path / "pipe")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(levels, "RESULTS", Path("results"))
+
+
+def test_a_background_level_runs_concurrently_at_the_lowest_priority(project, capsys) -> None:
+    assert levels.main("slow", ["waiting&", "other"]) == 0
+    printed = capsys.readouterr().out
+    assert f"waiting slow at niceness {min(19, os.nice(0) + 19)}" in printed
+    assert "4 passed, 0 failed" in printed
+
+
+def test_a_failed_background_level_fails_the_suite(project, capsys) -> None:
+    assert levels.main("slow", ["failing&"]) == 1
+    assert "1 passed, 1 failed" in capsys.readouterr().out

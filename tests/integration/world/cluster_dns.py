@@ -25,6 +25,10 @@ class ClusterDns:
         """Let it resolve no more."""
         self._addresses.pop(name, None)
 
+    def address_of(self, name: str) -> str | None:
+        """Return the address of a pod's name, or None if it does not resolve."""
+        return self._addresses.get(name)
+
     @contextmanager
     def serving(self) -> Iterator[None]:
         """Answer for all that connects in the running event loop."""

@@ -45,6 +45,8 @@ class Kubelet:
     trouble: Trouble = field(default_factory=Trouble)
     reclaim_policy: str = "Retain"
     """Of the volumes it makes for claims."""
+    schedules: bool = True
+    """Whether it assigns pods to Kubernetes nodes itself. If not, it waits for the real scheduler."""
     runs: dict[str, PodRun] = field(default_factory=dict)
     """By name of the pod: the last one of that name."""
     shared_volumes: list[str] = field(default_factory=list)
@@ -63,16 +65,21 @@ class Kubelet:
     async def register(self) -> None:
         """Let the machines be known to Kubernetes, and where the logs of their containers are had."""
         self._logs = await serve_logs("127.0.0.1", self._printed, self.root)
+        for machine in self.machines:
+            await self.add_machine(machine)
+
+    async def add_machine(self, machine: str) -> None:
+        """Create a Ready Kubernetes node."""
+        assert self._logs is not None
         [socket, *_] = self._logs.sockets
         here = {
             "addresses": [{"type": "InternalIP", "address": "127.0.0.1"}],
             "daemonEndpoints": {"kubeletEndpoint": {"Port": socket.getsockname()[1]}},
         }
-        for machine in self.machines:
-            await self.api.ask("POST", "/api/v1/nodes", {"metadata": {"name": machine}})
-            info = {"bootID": str(uuid.uuid4()), **dict.fromkeys(_INFO, "")}
-            await self.api.patch(f"/api/v1/nodes/{machine}/status", {"status": {"nodeInfo": info, **here}})
-            await self.say_ready(machine, "True")
+        await self.api.ask("POST", "/api/v1/nodes", {"metadata": {"name": machine}})
+        info = {"bootID": str(uuid.uuid4()), **dict.fromkeys(_INFO, "")}
+        await self.api.patch(f"/api/v1/nodes/{machine}/status", {"status": {"nodeInfo": info, **here}})
+        await self.say_ready(machine, "True")
 
     async def say_ready(self, machine: str, status: str) -> None:
         """Set the machine's condition Ready: `True`, or `Unknown` as when its kubelet is not heard of."""
@@ -123,7 +130,7 @@ class Kubelet:
 
     def _see(self, raw: Raw) -> None:
         uid = raw["metadata"]["uid"]
-        if uid not in self._tasks:
+        if uid not in self._tasks and (self.schedules or raw["spec"].get("nodeName")):
             self._tasks[uid] = asyncio.create_task(self._host(raw), name=f"pod {raw['metadata']['name']}")
         run = self.runs.get(raw["metadata"]["name"])
         if raw["metadata"].get("deletionTimestamp") and run is not None and run.uid == uid:
@@ -158,7 +165,8 @@ class Kubelet:
             "metadata": {"name": name, "uid": uid},
             "target": {"apiVersion": "v1", "kind": "Node", "name": machine},
         }
-        await self.api.insist("POST", f"{run.path}/binding", binding)
+        if self.schedules:
+            await self.api.insist("POST", f"{run.path}/binding", binding)
         await run.run()
 
     async def _place(self, raw: Raw, directory: Path) -> tuple[Path, str]:
@@ -169,6 +177,8 @@ class Kubelet:
         if not claims:
             return directory, self.machines[0]
         claim = claims[0]["claimName"]
+        if next(one["name"] for one in raw["spec"]["volumes"] if "persistentVolumeClaim" in one) == "store":
+            return self.volume(claim), self.machines[0]  # Backups are in a directory that every machine shares.
         volume = await self._bind_claim(claim)
         return volume, await self._home_of(claim)
 
@@ -207,7 +217,7 @@ class Kubelet:
             elif found["spec"].get("volumeName") or self._is_unprovisioned(found):
                 await asyncio.sleep(0.05)
             else:
-                await self._provision(path, found)
+                await self.provision(path, found)
 
     def _is_unprovisioned(self, claim: Raw) -> bool:
         return claim["spec"].get("storageClassName") in self.trouble.unprovisioned
@@ -235,7 +245,8 @@ class Kubelet:
             self._roots[uid] = root.with_name(f"{claim}-{uid[:5]}") if taken else root
         return self._roots[uid]
 
-    async def _provision(self, path: str, claim: Raw) -> None:
+    async def provision(self, path: str, claim: Raw, **more: object) -> None:
+        """Create a volume and bind the PVC at `path` to it. `more` holds further fields of the volume's spec."""
         uid = claim["metadata"]["uid"]
         root = self._root_for(claim["metadata"]["name"], uid)
         root.mkdir(parents=True, exist_ok=True)
@@ -243,6 +254,7 @@ class Kubelet:
         volume = {
             "metadata": {"name": name},
             "spec": {
+                **more,
                 "capacity": size,
                 "accessModes": claim["spec"]["accessModes"],
                 "persistentVolumeReclaimPolicy": self.reclaim_policy,

@@ -12,12 +12,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from pathlib import Path
 
-import httpx
-
 from ccf_operator.controller.application import serve
 from ccf_operator.controller.observe.observer import now
 from ccf_operator.controller.settings import Settings
 from integration.control_plane import ControlPlane
+from integration.plain_http import plain_client
 from integration.world.firewall import Firewall
 from integration.world.network_watch import PATIENCE
 from integration.world.proxy import ApiProxy, Hook, kubeconfig
@@ -128,7 +127,7 @@ class RunningOperator:
 
     async def has_observed(self) -> bool:
         """Whether a pass has observed a network, and decided on it."""
-        async with httpx.AsyncClient(trust_env=False) as http:
+        async with plain_client() as http:
             return bool((await http.get(f"http://127.0.0.1:{self.health_port}/healthz")).json()["observed"])
 
     @property

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import shutil
 from asyncio.subprocess import PIPE, STDOUT
 from base64 import b64decode
 from collections.abc import Callable
@@ -25,7 +26,7 @@ from integration.world.api import Api, ApiError, Raw
 from integration.world.cluster_dns import DOMAIN, ClusterDns
 from integration.world.images import command, program
 from integration.world.kubelet_events import KubeletEvents
-from integration.world.trouble import Trouble, throttled
+from integration.world.trouble import Trouble
 from simulator.config import ConfigError, parse
 from simulator.exits import NodeExit, abort
 from simulator.faults import Faults
@@ -196,12 +197,7 @@ class PodRun:
         arguments = [here if one == everywhere else mounts(one) for one in container["args"]]
 
         main = backup_main if container["command"][-1] == "ccf_operator.backup" else stage_main
-
-        def run() -> int:
-            with throttled(self.trouble.cpu):
-                return main([*arguments, "--termination-log", str(report)])
-
-        code = await asyncio.to_thread(run)
+        code = await asyncio.to_thread(main, [*arguments, "--termination-log", str(report)])
         return code, report.read_text()
 
     async def _run_node(self, staged: Raw) -> None:
@@ -288,7 +284,7 @@ class PodRun:
 
     def _mounts(self, container: Raw) -> Callable[[str], str]:
         """Where the paths that a container sees really are, by its volume mounts."""
-        sources = {"ledger": self.volume, "config": self._config, "work": self.directory}
+        sources = {"ledger": self._visible_volume(), "config": self._config, "work": self.directory}
         sources |= {"scratch": self.directory / "scratch", "store": self._store}
         where: dict[str, Path] = {}
         for mount in container["volumeMounts"]:
@@ -303,6 +299,15 @@ class PodRun:
             return path
 
         return really
+
+    def _visible_volume(self) -> Path:
+        """Return the volume, or the pod's private copy of it if its runtime does not share files with the host."""
+        if self.raw["spec"].get("runtimeClassName") not in self.trouble.copying_runtimes:
+            return self.volume
+        if not (copy := self.directory / "guest-volume").exists():
+            self.volume.mkdir(parents=True, exist_ok=True)
+            shutil.copytree(self.volume, copy)
+        return copy
 
     @property
     def _store(self) -> Path:

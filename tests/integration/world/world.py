@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import ssl
 import time
 import uuid
 from collections.abc import AsyncIterator, Sequence
@@ -11,6 +12,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from ccf_operator.model import labels
 from ccf_operator.model.cancellation import cancel_and_wait
@@ -24,6 +26,7 @@ from integration.world.kubelet import Kubelet
 from integration.world.network_watch import PATIENCE, NetworkWatch
 from integration.world.operators import RunningOperator
 from integration.world.proxy import Call, Hook, nothing
+from integration.world.receivers import receivers_ended
 from members import GeneratedMember
 from simulator.node import SimulatedNode
 
@@ -31,8 +34,6 @@ NETWORK = "bank"
 _DONE = range(200, 300)
 _QUICK = {"recovery": {"quorumLossWindow": "1s"}, "certificates": {"curveId": "Secp256R1"}}
 """A signature or a TLS handshake on CCF's default curve, P-384, takes ten times the processor time."""
-HEARD_WITHIN = 10.0
-"""Seconds within which a backup hears of what its primary has committed, on a machine on which much else runs."""
 MILESTONES = [
     "Creating",
     "AwaitingOpen",
@@ -217,7 +218,7 @@ class World:
     async def nothing_is_missing(self) -> None:
         """All that clients were told is committed is there, from every node that serves them, once that has heard."""
         for one in self.watch.nodes(serving=True):
-            node, ends_at = self.node(one["name"]), time.monotonic() + HEARD_WITHIN
+            node, ends_at = self.node(one["name"]), time.monotonic() + PATIENCE
             while lost := await self.consortium.missing(node, self.certificate()):
                 assert time.monotonic() < ends_at, lost
                 await asyncio.sleep(0.05)  # a backup hears of a commit with the next message of its primary
@@ -269,7 +270,8 @@ async def living(
         watch = NetworkWatch(api, namespace, NETWORK)
         world = World(control_plane, namespace, directory, api, kubelet, Consortium(members), watch)
         await kubelet.register()
-        with dns.serving():
+        # No server here has a public certificate. Loading the system's CAs takes most of an operator's startup time.
+        with dns.serving(), receivers_ended(), patch.object(ssl.SSLContext, "load_default_certs"):
             tasks = [asyncio.create_task(kubelet.run()), asyncio.create_task(watch.follow())]
             try:
                 yield world

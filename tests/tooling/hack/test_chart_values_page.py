@@ -18,8 +18,13 @@ def test_every_value_is_explained() -> None:
     assert len(rows) == len([line for line in chart_values_page.page().splitlines() if line.startswith("| `")])
 
 
+def test_every_chart_has_a_section():
+    headings = re.findall(r"^## (.+)$", chart_values_page.page(), re.MULTILINE)
+    assert sorted(headings) == sorted(chart.name for chart in (ROOT / "charts").iterdir())
+
+
 def test_what_a_row_holds() -> None:
-    rows = {name: rest for name, *rest in ROW.findall(chart_values_page.page())}
+    rows = {name: rest for name, *rest in ROW.findall(chart_values_page.section(ROOT / "charts/ccf-operator"))}
     assert rows["image.pullPolicy"][:2] == ["`Always` \\| `IfNotPresent` \\| `Never`", '"IfNotPresent"']
     assert rows["watchNamespaces"][:2] == ["list of string", "[]"]
     assert "PersistentVolumes" in rows["watchNamespaces"][2]

@@ -34,5 +34,6 @@ def test_an_invalid_image_keeps_the_previous_release(image, tmp_path, monkeypatc
 
 
 def test_the_default_image_is_the_charts() -> None:
-    values = yaml.safe_load((release.CHART / "values.yaml").read_text())
-    assert values["image"]["repository"] == install_manifest.REPOSITORY
+    for chart in release.CHARTS:
+        values = yaml.safe_load((chart / "values.yaml").read_text())
+        assert values["image"]["repository"] == install_manifest.REPOSITORY

@@ -13,6 +13,7 @@ from obstore.store import S3Store
 
 from ccf_operator.backup import bucket_settings, http_options
 from ccf_operator.backup.aws_identity import WorkloadIdentity
+from ccf_operator.backup.s3_listing import list_objects
 from ccf_operator.backup.s3_requests import Connection, Credentials, SignedRequests
 from ccf_operator.backup.s3_uploads import Md5Uploader
 from ccf_operator.backup.s3_versions import earlier_versions
@@ -69,7 +70,9 @@ def client(location: Location, mounted: Path, patience: timedelta) -> StoreClien
     writers = [partial(writer, checksum) for checksum in checksums]
     uploaders = [_LockingUploader(one, md5) if lock else LibraryUploader(one) for one in writers]
     store = S3Store(client_options=http, **options)
-    return StoreClient(store, [*uploaders, md5], partial(earlier_versions, requests, prefix))
+    return StoreClient(
+        store, [*uploaders, md5], partial(earlier_versions, requests, prefix), partial(list_objects, requests, prefix)
+    )
 
 
 class _LockingUploader(LibraryUploader):

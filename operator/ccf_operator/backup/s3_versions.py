@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from ccf_operator.backup.s3_listing import ENCODED_KEYS, decoded_key
 from ccf_operator.backup.s3_requests import SignedRequests, parse_xml, required_text
 from ccf_operator.backup.store_client import Version
 from ccf_operator.backup.store_errors import StoreFailed
@@ -15,16 +16,20 @@ def earlier_versions(requests: SignedRequests, prefix: str, start: str) -> list[
     """
     what, found, after = f"the versions of {start}", [], dict[str, str]()
     while True:
-        _, content = requests.send(what, "GET", "", {"versions": "", "prefix": prefix + start, **after}, {})
+        query = {"versions": "", "prefix": prefix + start, **ENCODED_KEYS, **after}
+        _, content = requests.send(what, "GET", "", query, {})
         page = parse_xml(what, content)
         found += [
-            Version(required_text(what, one, "Key").removeprefix(prefix), required_text(what, one, "VersionId"))
+            Version(
+                decoded_key(page, required_text(what, one, "Key")).removeprefix(prefix),
+                required_text(what, one, "VersionId"),
+            )
             for one in page.iterfind("{*}Version")
             if one.findtext("{*}IsLatest") != "true"
         ]
         if page.findtext("{*}IsTruncated") != "true":
             return found
-        following = {"key-marker": required_text(what, page, "NextKeyMarker")}
+        following = {"key-marker": decoded_key(page, required_text(what, page, "NextKeyMarker"))}
         if version := page.findtext("{*}NextVersionIdMarker"):
             following["version-id-marker"] = version
         if following == after:

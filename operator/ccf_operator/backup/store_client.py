@@ -6,17 +6,18 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, TypedDict
 
 import obstore
 from obstore.exceptions import AlreadyExistsError, GenericError
 
-from ccf_operator.backup.store_errors import StoreFailed, error_code, translate_errors
+from ccf_operator.backup.store_errors import StoreFailed, UnlistableObject, error_code, translate_errors
 from ccf_operator.contract.backup_report import Failure
 
 if TYPE_CHECKING:
-    from obstore import GetOptions, GetResult, ObjectMeta
+    from obstore import GetOptions, GetResult
     from obstore.store import ObjectStore as AnyStore
 
 PART = 8 << 20
@@ -72,11 +73,20 @@ class Version:
     id: str
 
 
+class Listed(TypedDict):
+    """An object in a listing."""
+
+    path: str
+    size: int
+    last_modified: datetime
+
+
 class StoreClient:
     """The objects under one prefix. Every method raises StoreFailed if a request fails. This class is thread-safe.
 
     `uploaders` are the ways to write, best first. If the server rejects one, the client uses the next from then on.
     `earlier_versions` returns the hidden versions of the objects whose paths start with its argument, newest first.
+    `list_objects` lists a directory in which the storage library has failed at a foreign object.
     """
 
     def __init__(
@@ -84,14 +94,23 @@ class StoreClient:
         store: AnyStore,
         uploaders: Sequence[Uploader] = (),
         earlier_versions: Callable[[str], list[Version]] = lambda _start: [],
+        list_objects: Callable[[str], Iterator[Sequence[Listed]]] | None = None,
     ) -> None:
         self._store, self._uploaders = store, uploaders or [LibraryUploader(lambda: store)]
-        self.earlier_versions = earlier_versions
+        self.earlier_versions, self._list_objects = earlier_versions, list_objects
 
-    def pages(self, directory: str) -> Iterator[Sequence[ObjectMeta]]:
-        """List the objects in a directory."""
-        with translate_errors(f"the list of objects in {directory}/"):
-            yield from obstore.list(self._store, directory)
+    def pages(self, directory: str) -> Iterator[Sequence[Listed]]:
+        """List the objects in a directory. An object can appear twice. Unprintable characters in a path become `?`."""
+        try:
+            with translate_errors(f"the list of objects in {directory}/"):
+                yield from obstore.list(self._store, directory)
+        except UnlistableObject:
+            if self._list_objects is None:
+                raise
+            for page in self._list_objects(directory):
+                for one in page:
+                    one["path"] = "".join(letter if letter.isprintable() else "?" for letter in one["path"])
+                yield page
 
     def directories(self, path: str) -> Sequence[str]:
         """Return the paths of the directories in the directory `path`, which is empty for the prefix itself."""

@@ -30,6 +30,10 @@ class Archived(StoreFailed):
     """The object is in an archive tier, from which it cannot be read."""
 
 
+class UnlistableObject(StoreFailed):
+    """The storage library abandoned a listing at one object, such as a key with `//` or a loop of symbolic links."""
+
+
 class translate_errors:
     """Converts errors of the storage library to StoreFailed, with no credentials or signed URLs in the message."""
 
@@ -71,10 +75,15 @@ def request_failed(what: str, error: str, denied: bool = False) -> StoreFailed:
     text = _SIGNATURE.sub("sig=REDACTED", _ATTEMPTS.sub(r"\1: ", " ".join(text.split())))
     if (proxy := re.search(rf"\bConnect,\s+({'|'.join(_PROXY_CAUSES)})\b", debug_output)) is not None:
         text = f"{text}: {_PROXY_CAUSES[proxy[1]]}"
+    if "Encountered object with invalid path" in text:
+        why = f"The storage request for {what} failed: {text[:300]}. Delete or rename that object."
+        return UnlistableObject(Failure.REQUEST_REJECTED, why)
     failure = _failure(text) or (Failure.ACCESS_DENIED if denied else Failure.STORE_UNREACHABLE)
     why = f"The storage request for {what} failed: {_summary(text, debug_output)}"
     if (advice := _scheme_advice(error) or _ADVICE.get(failure)) is not None:
         why = f"{why.rstrip('.')}. {advice}"
+    if "Unable to walk dir" in text:
+        return UnlistableObject(failure, why)
     kind = Archived if failure is Failure.OBJECT_ARCHIVED else StoreFailed
     return kind(failure, why, int(status) if (status := _status(text)) else None)
 

@@ -8,14 +8,17 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import secrets
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from obstore.store import LocalStore
 
-from ccf_operator.backup.store_client import StoreClient
+from ccf_operator.backup.store_client import Listed, StoreClient
 from ccf_operator.backup.store_errors import StoreFailed, volume_failure
 from ccf_operator.stage.durable_files import sync_directory
 
@@ -37,7 +40,21 @@ def open_volume(mounted: Path, prefix: str) -> StoreClient:
             for one in (*(one for one in directory.iterdir() if one.is_dir()), directory, *parents):
                 with suppress(PermissionError):  # It belongs to something else, such as lost+found.
                     _sync_directory(one)
-    return StoreClient(LocalStore(directory), [_VolumeUploader(directory)])
+    return StoreClient(LocalStore(directory), [_VolumeUploader(directory)], list_objects=partial(_list, directory))
+
+
+def _list(root: Path, directory: str) -> Iterator[list[Listed]]:
+    """List a directory without temporary files. A subdirectory holds no backup, so it appears as one object."""
+    with _volume_errors(f"{directory}/", "list"):
+        for entry in (root / directory).iterdir():
+            if re.search(r"#\d+$", entry.name):
+                continue
+            try:
+                found = entry.stat() if entry.is_file() else entry.lstat()
+            except FileNotFoundError:  # Another pod has just deleted it.
+                continue
+            path = f"{directory}/{entry.name}{'/' if entry.is_dir() else ''}"
+            yield [Listed(path=path, size=found.st_size, last_modified=datetime.fromtimestamp(found.st_mtime, UTC))]
 
 
 class _VolumeUploader:
@@ -100,9 +117,9 @@ def _sync_directory(directory: Path) -> None:
 
 
 @contextmanager
-def _volume_errors(path: str) -> Iterator[None]:
+def _volume_errors(path: str, action: str = "store") -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        why = f"The PVC that holds the backups could not store {path}: {error.strerror}."
+        why = f"The PVC that holds the backups could not {action} {path}: {error.strerror}."
         raise StoreFailed(volume_failure(error.errno), why) from error

@@ -250,7 +250,7 @@ def _split(address: str) -> SplitResult:
         why = "A backup address cannot contain '?' or '@'. Credentials belong in the Secret that --secret names."
         raise Failure(Exit.USAGE, why, forms)
     try:
-        parts = urlsplit(address)
+        parts = urlsplit(address, allow_fragments=False)
     except ValueError:
         parts = None
     if parts is None or parts.scheme not in ("s3", "az", "gs", "pvc") or not parts.netloc:

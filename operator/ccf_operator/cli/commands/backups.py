@@ -231,6 +231,9 @@ async def restore(
     Transactions that were committed after the backup are lost. You must approve this loss before the operator recovers
     the service.
     """
+    if which == "":  # An unset shell variable must not select the newest backup.
+        fix = "Name a backup. To restore the newest one, remove --backup."
+        raise Failure(Exit.USAGE, "The value of --backup is empty.", fix)
     network = _new_network(name, manifest)
     if source.startswith(SNAPSHOT):
         check_unused_options(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ccf_operator.api.backup import BackupCondition, BackupReason
 from ccf_operator.api.backup_schedule import (
@@ -15,6 +15,7 @@ from ccf_operator.api.backup_schedule import (
     VerifiedBackup,
 )
 from ccf_operator.api.status import Condition, transition_time
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.backups.conditions import awaits_adoption, is_finished, reason_of
 from ccf_operator.domain.backups.expiry import outdated
 from ccf_operator.domain.backups.records import BackupRecord, newest
@@ -24,6 +25,8 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.backup_names import backup_name
 
 _TIME = "%Y-%m-%d %H:%M UTC"
+_CLOCK_TOLERANCE = timedelta(hours=1)
+"""How far a scheduled time can lie in the future before it shows that a clock is or was wrong."""
 
 
 @dataclass(frozen=True)
@@ -59,13 +62,14 @@ def decide_schedule(view: ScheduleView) -> SchedulePlan:
     # A recreated CCFBackup without a copy is neither an unfinished backup nor a failure of this schedule.
     gone = [one for one in view.backups if reason_of(one.status, BackupCondition.COMPLETE) == BackupReason.GONE]
     view = replace(view, backups=tuple(one for one in view.backups if not awaits_adoption(one.status)))
-    delete = outdated(view.spec, view.backups)
+    # A backup from the future would pass for the latest, and make newer VolumeSnapshots expire.
+    delete = outdated(view.spec, [one for one in view.backups if not _is_in_future(one.scheduled_at, view.now)])
     deleted = {one.name for one in delete}
     remaining = [one for one in view.backups if one.name not in deleted]
     status.verified = _newest_verified(remaining)
     status.last_success = last_success(status.last_success, [*remaining, *gone])
     status.next_at = None
-    problems = backup_problems(remaining, view.now)
+    problems = [*_clock_problems(view), *backup_problems(remaining, view.now)]
     if not view.network_exists and all(one.reason != BackupReason.NO_NETWORK for one in problems):
         missing = f"CCFNetwork {view.spec.network} does not exist in this namespace."
         problems.insert(0, Problem(BackupReason.NO_NETWORK, missing))
@@ -117,6 +121,25 @@ def _advance(status: CCFBackupScheduleStatus, view: ScheduleView, timetable: Tim
     _set(status, view, ScheduleCondition.SCHEDULED, "True", ScheduleReason.SCHEDULED)
     status.last_scheduled_at = due or status.last_scheduled_at
     return None if any(one.name == name for one in view.backups) else name
+
+
+def _is_in_future(time: datetime | None, now: datetime) -> bool:
+    return time is not None and time > now + _CLOCK_TOLERANCE
+
+
+def _clock_problems(view: ScheduleView) -> list[Problem]:
+    """Report a scheduled time in the future. Until that time, the schedule cannot become overdue."""
+    success = view.status.last_success
+    recorded = (view.status.last_scheduled_at, success.scheduled_at if success is not None else None)
+    latest = max(filter(None, (*recorded, *(one.scheduled_at for one in view.backups))), default=view.now)
+    if not _is_in_future(latest, view.now):
+        return []
+    message = (
+        f"Backups may be missing, because one was already created for {latest:{_TIME}}, which is in the future. Check "
+        "the clock of the operator's Kubernetes node. If it is correct now, delete the CCFBackups with a future time "
+        "in their names, and then recreate the schedule."
+    )
+    return [Problem(Failure.CLOCK_SKEW, message)]
 
 
 def _newest_verified(backups: list[BackupRecord]) -> VerifiedBackup | None:

@@ -134,3 +134,13 @@ def test_a_schedule_that_creates_no_backups_has_metrics_but_no_deadline(spec, su
     assert (values[SUSPENDED], values[FAILING], values[LAST_SUCCESS]) == (suspended, failing, 0)
     assert DEADLINE not in values
     assert state(decide_schedule(seen), "Overdue") == ("False", "NotScheduled")
+
+
+@pytest.mark.parametrize("seen", [view(last=hour(9000)), view(backup(9000), failed(11))], ids=["status", "backup"])
+def test_a_scheduled_time_in_the_future_is_a_failure(seen):
+    assert state(decide_schedule(seen), "Failing") == ("True", "ClockSkew")
+    assert measured(seen)[FAILING] == 1
+
+
+def test_a_small_difference_between_clocks_is_no_failure():
+    assert measured(view(backup(12), last=NOON, now=NOON - 5 * MINUTE))[FAILING] == 0

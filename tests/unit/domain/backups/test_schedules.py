@@ -148,4 +148,9 @@ def test_the_snapshot_that_reaches_furthest_never_expires(backups, expected):
 
 def test_daily_snapshots_are_counted_by_their_scheduled_day():
     backups = [snapshot(at) for at in (1, 2, 25, 26, 49, 50)]
-    assert deleted(backups, retention={"keepLast": 1, "keepDaily": 2}) == [0, 1, 2, 4]
+    assert deleted(backups, now=hour(51), retention={"keepLast": 1, "keepDaily": 2}) == [0, 1, 2, 4]
+
+
+def test_a_snapshot_that_was_scheduled_in_the_future_expires_no_newer_one():
+    backups = [snapshot(9000, "2.10"), snapshot(11, verdict="NotRead")]
+    assert deleted(backups, retention={"keepLast": 1}) == []

@@ -163,3 +163,17 @@ def test_an_open_service_on_a_copying_runtime_is_only_reported_and_can_be_rolled
     change(history, "pods", runtime_class_name=None)
     run(history, 25)
     assert (runtimes(history), recoverable(history)) == ([None], ("True", "VolumesPresent"))
+
+
+@pytest.mark.parametrize(
+    ("mode", "expected"),
+    [("ReadWriteOnce", ("False", "LedgerNotOnVolume")), ("ReadWriteOncePod", ("Unknown", "LedgerUnchecked"))],
+)
+def test_an_empty_volume_does_not_become_recoverable_when_its_node_terminates(mode, expected):
+    history = History(1, pods={"runtimeClassName": COPYING_RUNTIME}, storage={"accessMode": mode})
+    history.settle()
+    history.open()
+    history.settle()
+    kill(history)
+    history.settle()
+    assert (history.status.reason, recoverable(history)) == (Reason.NOTHING_RECOVERED, expected)

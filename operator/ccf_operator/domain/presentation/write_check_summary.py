@@ -22,7 +22,7 @@ _CORRECTION = "Remove spec.pods.runtimeClassName, or use a runtime that shares t
 
 def summarize_missing(context: ReadOnlyContext) -> ConditionState | None:
     """Return the Recoverable condition if a node's volume lacks its ledger."""
-    nodes = with_result(nodes_to_check(context.status), WriteCheckResult.MISSING)
+    nodes = with_result([*nodes_to_check(context.status), *_former_writers(context)], WriteCheckResult.MISSING)
     if not nodes:
         return None
     return ConditionState(False, Reason.LEDGER_NOT_ON_VOLUME, join_sentences(_describe_missing(nodes), _CORRECTION))
@@ -31,6 +31,10 @@ def summarize_missing(context: ReadOnlyContext) -> ConditionState | None:
 def describe_unchecked(context: ReadOnlyContext) -> str:
     """Describe the nodes whose volumes could not be checked. The result is empty if there are none."""
     nodes = with_result(nodes_to_check(context.status), WriteCheckResult.UNCHECKED, WriteCheckResult.OTHER)
+    return _describe_unchecked(nodes)
+
+
+def _describe_unchecked(nodes: Sequence[NodeRecord]) -> str:
     if not nodes:
         return ""
     return join_sentences(f"The operator could not check that the writes of {_named(nodes)} persist.", _why(nodes))
@@ -40,7 +44,10 @@ def summarize_unchecked(context: ReadOnlyContext) -> ConditionState | None:
     """Return the Recoverable condition of an open service if the check of a node's volume has no result."""
     pending = with_result(nodes_to_check(context.status), WriteCheckResult.PENDING)
     checking = f"The operator is checking that the writes of {_named(pending)} persist." if pending else ""
-    message = describe_unchecked(context) or checking
+    never_checked = with_result(
+        _former_writers(context), WriteCheckResult.PENDING, WriteCheckResult.UNCHECKED, WriteCheckResult.OTHER
+    )
+    message = describe_unchecked(context) or checking or _describe_unchecked(never_checked)
     return ConditionState(None, LEDGER_UNCHECKED, message) if message else None
 
 
@@ -53,6 +60,13 @@ def ledger_not_on_volume(context: ReadOnlyContext) -> Message:
     advice = for_person(ActionKind.FIX_INPUTS, *steps, accept, targets=[record.name for record in nodes])
     problem = join_sentences(_describe_missing(nodes), "The members must not open this service.")
     return Message(problem).with_advice(advice)
+
+
+def _former_writers(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Return the stopped and terminated nodes of the committed configuration. A recovery reads their volumes."""
+    status = context.status
+    ids = status.configuration.nodes if status.configuration is not None else ()
+    return [it for it in status.nodes if it.node_id in ids and (it.stop is not None or it.ended is not None)]
 
 
 def _describe_missing(nodes: Sequence[NodeRecord]) -> str:

@@ -335,3 +335,20 @@ def test_the_plugin_accepts_the_same_previous_services_as_the_agent(outdated, ac
     earlier = Successor(views.identity("earlier"), frozenset({views.identity("old").key}), Stage.VOTED, outdated)
     known = Knowledge(agent=State(views.witnessed(), (earlier,)))
     assert set(known.also_previous) == {views.identity(name).key for name in accepted}
+
+
+async def test_a_suggested_command_keeps_the_policy(members):
+    node, _ = await recover(members)
+    async with await members.sandbox.client(node) as client:
+        host_data = list((await client.get("/gov/service/join-policy"))["virtual"]["hostData"])
+    save("policy.json", json.dumps({"acceptVirtual": True, "hostData": host_data}))
+    options = f"{KNOWN} --policy policy.json"
+
+    await members.attempt("alice", f"submit-share {options} --enc-key alice_enc.pem")
+    assert f"kubectl-ccf open {options} --url" in members.err
+    await members.attempt("alice", f"vote abcdef yes {options}")
+    assert f"kubectl-ccf proposals {KNOWN} --url" in members.err, "this command has no --policy"
+    for who in ("alice", "bob"):
+        await members.sign(who, f"open {options}")
+    await members.run(f"prepare open {options} --cert bob_cert.pem --out open")
+    assert f"kubectl-ccf submit-share {options} --url" in members.out

@@ -15,7 +15,7 @@ from ccf_operator.cli.knowledge import load_knowledge
 from ccf_operator.cli.member_checks import require_reserved_share, with_opening_checks
 from ccf_operator.cli.options import ServiceOptions, checked_url
 from ccf_operator.cli.output import checks, print_sections
-from ccf_operator.cli.policy_check import PolicyCheck
+from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.proposal_messages import opens_service, supported_actions
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.target import Target
@@ -24,7 +24,9 @@ from ccf_operator.cli.url_access import open_url_session, unknown_service
 
 
 @asynccontextmanager
-async def session_of(target: Target, options: ServiceOptions, *, signs: bool = False) -> AsyncIterator[Session]:
+async def session_of(
+    target: Target, options: ServiceOptions, *, signs: bool = False, policy: PolicyCheck = NO_POLICY
+) -> AsyncIterator[Session]:
     """Open a session through the cluster or at the URL. Raises Failure if that fails or the options are invalid."""
     known = load_knowledge(options, has_url=target.url is not None)
     if target.url is None:
@@ -37,7 +39,7 @@ async def session_of(target: Target, options: ServiceOptions, *, signs: bool = F
         if signs and known.witnessed is None:
             raise unknown_service(target)
         # A member accepts a failed check for one command, so suggested commands do not repeat that.
-        opening = open_url_session(target, known, replace(options, accept_failed=None).flags)
+        opening = open_url_session(target, known, replace(options, accept_failed=None).flags, policy.options.flags)
     async with opening as session:
         if (unconfirmed := session.unconfirmed) is not None and not signs:
             error_console().print(f"warning: {unconfirmed.why} {unconfirmed.fix}", style="warn", soft_wrap=True)

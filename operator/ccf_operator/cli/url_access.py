@@ -34,6 +34,8 @@ from ccf_operator.member.records import AWAITING_MEMBERS, Identity, ServiceView
 from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
 
+_SIGNS_WITH_POLICY = frozenset({"open", "propose", "submit-share", "trust", "vote"})
+
 
 @dataclass(frozen=True)
 class UrlAccess:
@@ -46,6 +48,8 @@ class UrlAccess:
     target: Target
     connection: Connection
     flags: Sequence[str] = ()
+    policy_flags: Sequence[str] = ()
+    """The attestation options, which only some commands accept."""
 
     @property
     def node_names(self) -> Mapping[str, str]:
@@ -64,7 +68,8 @@ class UrlAccess:
         return "Check --url."
 
     def command(self, verb: str, *arguments: str) -> str:
-        return self.target.command(verb, *arguments, *self.flags)
+        policy = self.policy_flags if verb.removeprefix("prepare ") in _SIGNS_WITH_POLICY else ()
+        return self.target.command(verb, *arguments, *self.flags, *policy)
 
     def unreachable(self, why: str) -> Failure:
         return _not_ready(self.target, why)
@@ -157,7 +162,7 @@ def named_node_changes(
 
 @asynccontextmanager
 async def open_url_session(
-    target: Target, known: Knowledge = NOTHING, flags: Sequence[str] = ()
+    target: Target, known: Knowledge = NOTHING, flags: Sequence[str] = (), policy_flags: Sequence[str] = ()
 ) -> AsyncIterator[Session]:
     """Open a session with a node at the target's URL. Raises Failure if no node of a CCF service responds."""
     assert target.url is not None
@@ -166,7 +171,7 @@ async def open_url_session(
             connection = await stack.enter_async_context(connect(target.url))
         except (Unreachable, Untrusted) as error:
             raise _connection_failure(target, error) from error
-        yield await _identified(UrlAccess(target, connection, flags), known)
+        yield await _identified(UrlAccess(target, connection, flags, policy_flags), known)
 
 
 async def _identified(access: UrlAccess, known: Knowledge) -> Session:

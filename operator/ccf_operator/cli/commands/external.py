@@ -190,7 +190,7 @@ async def _prepare(
 ) -> None:
     certificate, form = load_certificate(preparing.cert), preparing.output
     out = message_console(form)
-    async with session_of(target, service, signs=True) as connected:
+    async with session_of(target, service, signs=True, policy=policy) as connected:
         session = await with_opening_checks(connected, policy.policy) if opens else connected
         show(out, session)
         request = await build(session, certificate.member_id)
@@ -287,7 +287,7 @@ async def finish(
     out = message_console(output)
     node = unsigned.node if target.url is None else None
     service = ServiceOptions(node, connectivity, known_service, known_txid, witness, accept_failed)
-    async with session_of(target, service, signs=True) as session:
+    async with session_of(target, service, signs=True, policy=policy) as session:
         confirmation.show_service_summary(out, session)
         if unsigned.service_key not in (None, session.expected.key):
             raise Failure(

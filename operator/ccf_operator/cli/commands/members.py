@@ -251,7 +251,7 @@ async def _sign(
 ) -> None:
     member = load_member(signing.cert, signing.key)
     out = message_console(signing.output)
-    async with session_of(target, service, signs=True) as connected:
+    async with session_of(target, service, signs=True, policy=policy) as connected:
         session = await with_opening_checks(connected, policy.policy) if opens else connected
         show(out, session)
         request = await build(session, member.member_id)

@@ -442,3 +442,15 @@ async def test_a_lasting_failure_during_a_recovery_is_an_alert(sandbox, monkeypa
     key = key_fingerprint(await new.service_certificate())
     await poll_until(running, lambda status: status["witnessed"]["service"] == key)
     assert running.report.problems == {}
+
+
+@pytest.mark.parametrize("is_recreated", [False, True])
+async def test_a_rotated_audit_log_gets_the_current_decision(sandbox, is_recreated):
+    _, agent, running = await witnessing(sandbox)
+    file = StateDirectory(agent.state_dir).audit_file
+    file.rename(file.with_suffix(".1"))
+    if is_recreated:
+        file.touch()
+    for _ in range(2):
+        await running.poll()
+    assert [entry["verdict"] for entry in agent.audit("Decision")] == ["Witnessing"]

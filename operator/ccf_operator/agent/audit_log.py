@@ -35,6 +35,14 @@ def append(file: Path, event: Event, **fields: Any) -> None:
     append_line(file, json.dumps(entry, separators=(",", ":")).encode())
 
 
+def is_empty(file: Path) -> bool:
+    """Return whether the log is missing or empty, as it is after a rotation. Raises OSError."""
+    try:
+        return file.stat().st_size == 0
+    except FileNotFoundError:
+        return True
+
+
 def last_entry(file: Path, event: Event) -> dict[str, Any] | None:
     """Return the last entry of one kind near the end of the log, and skip incomplete lines. Raises OSError."""
     try:

@@ -133,7 +133,8 @@ class Agent:
                 self._state = decision.state
             if is_acting or decision.state != self._saved:
                 self._save(decision.state)
-            if outline != self._audited:
+            # The commands read the last decision from the log, so a rotated log needs it again.
+            if outline != self._audited or audit_log.is_empty(self._directory.audit_file):
                 self._audit(Event.DECISION, **entry)
                 self._audited = outline
         finally:

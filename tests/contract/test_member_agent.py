@@ -32,6 +32,7 @@ from contract.agent_setup import (
     service_status,
     use_openssl,
 )
+from contract.proxies import forwarder
 from contract.sandbox import Sandbox, until
 from contract.services import open_service, write
 from e2e.harness.agents import kill_all
@@ -454,3 +455,15 @@ async def test_a_rotated_audit_log_gets_the_current_decision(sandbox, is_recreat
     for _ in range(2):
         await running.poll()
     assert [entry["verdict"] for entry in agent.audit("Decision")] == ["Witnessing"]
+
+
+async def test_the_self_test_warns_of_an_other_url_that_misses_the_service(sandbox, capsys):
+    node = await open_service(sandbox, 1)
+    server = await asyncio.start_server(lambda _reader, writer: writer.close(), "127.0.0.1", 0)
+    async with server, forwarder(lambda: node.node.address("primary")) as correct:
+        wrong = f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+        running = await in_process(await agent_for(sandbox, node, member(0), otherUrls=[correct, wrong]))
+        await poll_until(running, lambda status: status["selfTestedAt"])
+    lines = map(json.loads, capsys.readouterr().err.splitlines())
+    assert [line["urls"] for line in lines if "urls" in line] == [[wrong]]
+    assert not running.report.needs_member

@@ -21,7 +21,7 @@ from ccf_operator.agent.memory import Memory
 from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import observe
 from ccf_operator.agent.report import Problem, Report
-from ccf_operator.agent.self_test import self_test
+from ccf_operator.agent.self_test import self_test, unresponsive_urls
 from ccf_operator.agent.settings import Settings
 from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, Refusal
@@ -200,6 +200,13 @@ class Agent:
         results, failure = await self_test(connection, witnessed.governance, self._settings, self._keys)
         for problem, message in results.items():
             self._set_problem(problem, message)
+        # This is no alert, because an address can lead to a standby site, or to nothing just after the opening.
+        if urls := await unresponsive_urls(self._other_urls, witnessed.identity):
+            log.warning(
+                "The open service does not respond at these addresses, so the OldServiceDown check would miss it "
+                "there. If this warning repeats, check otherUrls in the policy.",
+                urls=urls,
+            )
         if failure is not None:
             log.warning("The self-test did not finish", error=printable_line(str(failure), 500))
             return

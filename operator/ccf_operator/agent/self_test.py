@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import asyncio
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 
 from ccf_operator.agent.external_command import KeyFailure
@@ -14,7 +15,7 @@ from ccf_operator.member import checks, reading
 from ccf_operator.member.connection import Connection
 from ccf_operator.member.errors import AccessError
 from ccf_operator.member.findings import Finding, Result
-from ccf_operator.member.records import Governance
+from ccf_operator.member.records import Governance, Identity
 from ccf_operator.model import user_keys
 from ccf_operator.model.user_text import BadInput
 
@@ -35,6 +36,12 @@ async def self_test(
     found = await _test_member(governance, settings.member_id, keys) if settings.member_id else {}
     results |= {problem: found.get(problem) for problem in (Problem.MEMBERSHIP, Problem.KEYS)}
     return results, failure
+
+
+async def unresponsive_urls(urls: Sequence[str], identity: Identity) -> list[str]:
+    """Return the addresses that do not lead to the service. In a recovery, such an address passes `OldServiceDown`."""
+    responses = await asyncio.gather(*(reading.is_answering(url, identity) for url in urls))
+    return [url for url, responds in zip(urls, responses, strict=True) if not responds]
 
 
 def _refusal(findings: Iterable[Finding], fix: str) -> str | None:

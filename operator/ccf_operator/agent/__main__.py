@@ -27,6 +27,8 @@ def execute(arguments: Sequence[str]) -> int:
     except BadInput as error:
         print(f"Error: {error}.", file=sys.stderr)
         return 2
+    except BrokenPipeError:  # the reader of the output, such as `head`, has exited
+        return 1
     except OSError as error:
         fix = "Check that it is a directory, that this user can write to it, and that the disk has space"
         print(f"Error: Cannot use {options.state_dir}: {error.strerror or error}. {fix}.", file=sys.stderr)

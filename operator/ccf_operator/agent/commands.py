@@ -129,7 +129,8 @@ def status(options: Namespace) -> int:
     """Print the verdict and the next step, then the stored state and the last decision."""
     directory = StateDirectory(options.state_dir)
     stored = directory.load_existing()
-    document = describe_status(stored, audit_log.last_entry(directory.audit_file, Event.DECISION))
+    decision = audit_log.last_entry(directory.audit_file, Event.DECISION)
+    document = describe_status(stored, decision, is_running=directory.is_in_use())
     print(json.dumps(document, indent=2))
     return 0
 

@@ -82,6 +82,14 @@ class StateDirectory:
                 leftover.unlink()
             yield
 
+    def is_in_use(self) -> bool:
+        """Return whether a process holds the lock. This changes no file. Raises OSError."""
+        try:
+            with (self.path / "lock").open("rb") as file:
+                return not _try_lock(file.fileno(), fcntl.LOCK_SH)
+        except FileNotFoundError:
+            return False
+
     def load(self) -> Stored | None:
         """Return the stored state, or None if no agent has used the directory. Raises BadInput or OSError."""
         name = str(self.state_file)
@@ -117,9 +125,9 @@ class StateDirectory:
         replace_file(self.state_file, content)
 
 
-def _try_lock(descriptor: int) -> bool:
+def _try_lock(descriptor: int, kind: int = fcntl.LOCK_EX) -> bool:
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, kind | fcntl.LOCK_NB)
     except BlockingIOError:
         return False
     return True

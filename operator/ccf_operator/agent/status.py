@@ -10,6 +10,7 @@ from ccf_operator.member.agent_state import Stored
 from ccf_operator.member.findings import Result
 
 _NO_DECISION = "The audit log has no recent decision. Check that the agent is running, and read its log."
+_NOT_RUNNING = "The agent is not running, so this status may be out of date. Read its log, and start it."
 _WAIT = "Wait. The agent continues automatically."
 NEXT_STEPS: dict[str, str] = {
     Verdict.WITNESSING: "None, unless the agent's log or its /status endpoint reports a problem.",
@@ -24,7 +25,7 @@ NEXT_STEPS: dict[str, str] = {
 }
 
 
-def describe_status(stored: Stored, decision: dict[str, Any] | None) -> dict[str, Any]:
+def describe_status(stored: Stored, decision: dict[str, Any] | None, *, is_running: bool) -> dict[str, Any]:
     """Return the document. `decision` is the last Decision entry of the audit log."""
     last = decision or {}
     return {
@@ -36,7 +37,8 @@ def describe_status(stored: Stored, decision: dict[str, Any] | None) -> dict[str
             if one["check"] in last.get("failedChecks", ()) and one["result"] != Result.PASSED
         ],
         "error": last.get("evidence", {}).get("error", {}).get("message"),
-        "nextStep": NEXT_STEPS.get(last.get("verdict", ""), _NO_DECISION),
+        "nextStep": NEXT_STEPS.get(last.get("verdict", ""), _NO_DECISION) if is_running else _NOT_RUNNING,
+        "running": is_running,
         "member": stored.member,
         "witnessed": describe_witnessed(stored.state.witnessed),
         "successors": [{"service": one.identity.key, "stage": one.stage} for one in stored.state.successors],

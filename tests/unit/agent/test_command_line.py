@@ -190,12 +190,14 @@ def test_the_status_starts_with_the_verdict_and_the_failed_checks(directory, cap
     results = {"Code": "Passed", "NoRollback": "Failed", "Governance": "Unknown", "OldServiceDown": "Unknown"}
     findings = [{"check": check, "result": result, "message": check.lower()} for check, result in results.items()]
     failed, command = ["NoRollback", "Governance"], ["status", f"--state-dir={directory.path}"]
-    assert execute(command) == 0
+    with directory.lock():
+        assert execute(command) == 0
     undecided = json.loads(capsys.readouterr().out)
     assert (undecided["verdict"], undecided["failures"]) == (None, [])
     for verdict in Verdict:
         audit_log.append(directory.audit_file, Event.DECISION, verdict=verdict, failedChecks=failed, findings=findings)
-        assert execute(command) == 0
+        with directory.lock():
+            assert execute(command) == 0
         status = json.loads(capsys.readouterr().out)
         assert list(status)[:5] == ["verdict", "decidedAt", "failures", "error", "nextStep"]
         assert status["verdict"] == verdict
@@ -271,3 +273,26 @@ def test_the_agent_imports_no_library_of_the_operator_or_the_plugin():
     loaded = subprocess.check_output([sys.executable, "-c", program], cwd=SOURCE, text=True).split()
     assert "ccf_operator.agent.loop" in loaded
     assert {"kopf", "kubernetes", "aiohttp", "structlog", "typer", "ccf_operator.cli"}.isdisjoint(loaded)
+
+
+def test_the_status_shows_that_the_agent_is_not_running(directory, capsys):
+    def status():
+        assert execute(["status", f"--state-dir={directory.path}"]) == 0
+        found = json.loads(capsys.readouterr().out)
+        return "not running" in found["nextStep"], found.get("running")
+
+    audit_log.append(directory.audit_file, Event.DECISION, verdict="Witnessing")
+    assert status() == (True, False)
+    with directory.lock():
+        assert status() == (False, True)
+    assert status() == (True, False)
+
+
+def test_a_closed_pipe_is_not_reported_as_a_disk_failure(directory, monkeypatch, capsys):
+    def write(_text):
+        raise BrokenPipeError(errno.EPIPE, "Broken pipe")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "stdout", SimpleNamespace(write=write))
+        assert execute(["status", f"--state-dir={directory.path}"]) == 1
+    assert capsys.readouterr().err == ""

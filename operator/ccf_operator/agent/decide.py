@@ -21,7 +21,7 @@ from ccf_operator.agent.opening_steps import ActionKind
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.ccf.states import MemberStatus, ServiceState
 from ccf_operator.member import checks, successor_rule
-from ccf_operator.member.agent_state import Stage, State, advance_witness, commit, follow, note_verified
+from ccf_operator.member.agent_state import Stage, State, advance_witness, commit, follow, note_opened, note_verified
 from ccf_operator.member.findings import CheckName, Finding, Result
 from ccf_operator.member.records import AWAITING_MEMBERS, ServiceView, Summary, Witnessed
 
@@ -101,6 +101,8 @@ def decide(state: State, observation: Observation, settings: Settings, now: date
     key = summary.identity.key
     if key == state.witnessed.identity.key:
         return _witness(idle, observation, summary, settings)
+    if summary.status == ServiceState.OPEN:
+        idle = replace(idle, state=note_opened(state, key, view.previous if view else None))
     if state.has_given_up(key):
         check = CheckName.ONE_SUCCESSOR if state.stage_of(key) is Stage.ABANDONED else CheckName.OLD_SERVICE_DOWN
         return _refuse(idle, check, f"The service with key {key} answers, but the agent has left or abandoned it.")

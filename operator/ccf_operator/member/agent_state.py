@@ -20,6 +20,7 @@ from ccf_operator.model.user_text import BadInput
 FORMAT_VERSION = 1
 # The cluster can offer any number of services, so only the latest ones that the agent did not sign for are kept.
 MAX_VERIFIED = 4
+_MAX_OPENED = 2  # two keys already exclude every successor
 
 
 class Stage(StrEnum):
@@ -56,6 +57,8 @@ class State:
     witnessed: Witnessed
     successors: tuple[Successor, ...] = ()
     left: frozenset[str] = frozenset()
+    opened: frozenset[str] = frozenset()
+    """The keys of successors that the agent saw open, but does not follow."""
 
     def successor(self, key: str) -> Successor | None:
         """Return the record of the service with this key, if there is one."""
@@ -130,7 +133,9 @@ def advance_witness(state: State, witnessed: Witnessed) -> State:
     """Record a later observation of the witnessed service."""
     overtaken = state.current_successors() if witnessed.tx_id != state.witnessed.tx_id else ()
     successors = tuple(replace(each, outdated=True) if each in overtaken else each for each in state.successors)
-    return replace(state, witnessed=witnessed, successors=successors)
+    # A service that still commits was not replaced, so a fork of it must not block its later recovery.
+    opened = state.opened if witnessed.tx_id == state.witnessed.tx_id else frozenset()
+    return replace(state, witnessed=witnessed, successors=successors, opened=opened)
 
 
 def follow(state: State, witnessed: Witnessed) -> State:
@@ -149,6 +154,13 @@ def note_verified(state: State, identity: Identity, ancestors: frozenset[str]) -
     successors = (*state.successors, Successor(identity, ancestors, Stage.VERIFIED))
     forgotten = [each for each in successors if each.stage is Stage.VERIFIED][:-MAX_VERIFIED]
     return replace(state, successors=tuple(each for each in successors if each not in forgotten))
+
+
+def note_opened(state: State, key: str, previous: Identity | None) -> State:
+    """Record that a service is open, if it is a successor of the witnessed one. It need not pass any check."""
+    lineage = {state.witnessed.identity.key, *(each.identity.key for each in state.current_successors())}
+    is_successor = key in lineage or (previous is not None and previous.key in lineage)
+    return replace(state, opened=state.opened | {key}) if is_successor and len(state.opened) < _MAX_OPENED else state
 
 
 def commit(state: State, key: str, stage: Stage) -> State:
@@ -183,6 +195,7 @@ class _StateDocument(BaseModel):
     witnessed: dict[str, Any]
     successors: list[_SuccessorDocument]
     left: list[str]
+    opened: list[str] = Field(default_factory=list)
 
 
 def to_file(stored: Stored) -> dict[str, Any]:
@@ -216,6 +229,7 @@ def to_document(state: State) -> dict[str, Any]:
             for each in state.successors
         ],
         "left": sorted(state.left),
+        **({"opened": sorted(state.opened)} if state.opened else {}),
     }
 
 
@@ -236,7 +250,7 @@ def from_document(document: object) -> State:
         raise _damaged("it lists a successor twice")
     successors = tuple(map(_read_successor, parsed.successors))
     witnessed = witness_file.from_document(parsed.witnessed, "The agent's state")
-    return State(witnessed, successors, frozenset(parsed.left))
+    return State(witnessed, successors, frozenset(parsed.left), frozenset(parsed.opened))
 
 
 def _read_successor(found: _SuccessorDocument) -> Successor:

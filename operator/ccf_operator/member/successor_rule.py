@@ -9,6 +9,8 @@ is an Owner, any two sets of shares that reach it have a member in common. So it
 
 A vote alone opens nothing, so the agent may abandon a successor that it only voted for. With a lower threshold, other
 members can open that successor without this agent, so there the vote is final too.
+
+Members can also submit shares by hand. So after the agent has seen one successor open, it signs for no other.
 """
 
 from __future__ import annotations
@@ -44,6 +46,8 @@ def check_may_sign(state: State, view: ServiceView, answering: frozenset[str]) -
     """
     if (finding := check_may_follow(state, view)).result is not Result.PASSED:
         return finding
+    if opened := state.opened - {view.summary.identity.key}:
+        return _failed(f"The agent saw that another successor is open: the service with key {min(opened)}.")
     governance = state.witnessed.governance
     for rival in _rivals(state, view, Stage.VOTED, Stage.ABANDONED):
         voted = f"The agent voted for the service with key {rival.identity.key}"

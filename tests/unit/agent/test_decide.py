@@ -10,7 +10,15 @@ from ccf_operator.agent.decide import decide
 from ccf_operator.agent.memory import Memory
 from ccf_operator.agent.observation import Observation, Problem, ReadPlan, plan_reads
 from ccf_operator.agent.settings import Mode, Settings
-from ccf_operator.member.agent_state import MAX_VERIFIED, State, initial_state, reserve_share, trust
+from ccf_operator.member.agent_state import (
+    MAX_VERIFIED,
+    State,
+    from_document,
+    initial_state,
+    reserve_share,
+    to_document,
+    trust,
+)
 from ccf_operator.member.records import Witnessed
 from ccf_operator.model.txid import TxID
 from unit.member import views
@@ -266,7 +274,7 @@ def test_services_that_got_no_signature_do_not_grow_the_state():
 def test_the_agent_follows_a_successor_once_it_has_committed_and_never_returns():
     agent, opened = Agent(), view(status="Open")
     assert outcome(agent.sees(opened, problem=Problem.INCOMPLETE)) == ("NotOpen", "Nothing")
-    assert agent.sees(opened, witnessed=witnessed("new", tx_id=SEEN)).state == State(witnessed())
+    assert agent.sees(opened, witnessed=witnessed("new", tx_id=SEEN)).state.witnessed == witnessed()
     assert outcome(agent.sees(opened, witnessed=OPENED, answering=["old"])) == refused("OldServiceDown")
     assert outcome(agent.sees(opened, witnessed=OPENED)) == ("Witnessing", "Nothing")
     assert outcome(agent.sees(OLD, witnessed=witnessed())) == refused("OldServiceDown")
@@ -363,3 +371,35 @@ def test_reserving_a_share_skips_no_check():
         changed = view(status=status, governance=governance(constitution="changed"))
         assert outcome(agent.sees(changed, witnessed=OPENED)) == refused("Governance")
     assert outcome(agent.sees(view(status="Open"), witnessed=OPENED)) == ("Witnessing", "Nothing")
+
+
+@pytest.mark.parametrize(
+    ("earlier", "opened", "previous"),
+    [
+        ([], view(status="Open", transactions={SEEN: "Invalid"}), "old"),
+        ([VOTABLE], view(status="Open", governance=governance(recovery_threshold=3)), "new"),
+        ([VOTABLE], view(status="Open"), "old"),
+        ([VOTABLE], summary(status="Open"), "old"),
+    ],
+)
+def test_a_successor_that_the_agent_saw_open_but_did_not_follow_excludes_others(earlier, opened, previous):
+    agent = Agent()
+    for found in (*earlier, opened):
+        agent.sees(found)
+    agent.state = from_document(to_document(agent.state))
+    assert outcome(agent.sees(view("second", previous, SHARES), after=1e6)) == refused("OneSuccessor")
+    assert agent.sees(view(status=SHARES)).action == "SubmitShare", "an election can roll the opening back"
+
+
+def test_an_open_foreign_service_excludes_no_successor():
+    agent = Agent()
+    agent.sees(view("other", "foreign", "Open"))
+    assert agent.sees(VOTABLE).action == "Vote"
+
+
+def test_an_open_successor_counts_until_the_witnessed_service_commits_or_is_replaced():
+    agent = Agent()
+    agent.sees(view(status="Open"))
+    assert not trust(agent.state, identity("new")).opened
+    assert agent.sees(OLD, witnessed=witnessed()).state.opened
+    assert not agent.sees(OLD, witnessed=witnessed(tx_id=TxID(2, 41))).state.opened

@@ -14,6 +14,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority, majority
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
@@ -86,6 +87,12 @@ def obstacle(context: ReadOnlyContext) -> str | None:
         )
     if known is None or known.service != status.service.public_key:
         return "The operator does not know the committed configuration of the service."
+    writers = [record for record in status.nodes if record.node_id in known.nodes]
+    if writers and all(map(lacks_ledger, writers)):
+        return (
+            "Stopping the nodes would destroy the ledger, because their writes do not reach the volumes. "
+            "See the Recoverable condition."
+        )
     unbound = sorted(
         volume.name for volume in status.volumes if (c := context.claim(volume.name)) is not None and c.phase != "Bound"
     )

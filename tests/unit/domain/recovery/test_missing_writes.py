@@ -60,3 +60,13 @@ def test_adoption_does_not_count_a_volume_that_failed_the_check(trust) -> None:
     assert world.status.adopted is not None
     assert len(world.status.adopted.disks_kept) == 1
     assert world.attempt.phase is AttemptPhase.AWAITING_APPROVAL
+
+
+def test_starting_a_recovery_is_refused_if_only_the_pods_have_the_ledger() -> None:
+    world = network(WriteCheckResult.MISSING, 3)
+    assert world.status.recovery_token is not None
+    before = world.living()
+    decision = world.decide(Action.START, world.status.recovery_token)
+    world.settle()
+    assert "No node was stopped" in world.answered[decision][0][1]
+    assert world.living() == before

@@ -285,6 +285,25 @@ def test_hosts_and_zones(zones, pods, used, expected):
     assert results(found) == expected
 
 
+@pytest.mark.parametrize(
+    ("zones", "pods", "used", "expected"),
+    [
+        ("aabbcc", {"zoneSpread": "Required"}, "", PASS),
+        ("aabbcc!", {}, "", PASS),
+        ("aabbcc!", {"zoneSpread": "Required"}, "", FAILURE),
+        ("aabbcc!", {"zoneSpread": "Required"}, "01234", WARNING),
+        ("aabbcc!", {"zoneSpread": "Required"}, "01246", PASS),
+        ("aaaaab", {"zoneSpread": "Required"}, "", FAILURE),
+        ("aaaaab", {"zoneSpread": "Required", "hostSpread": "Preferred"}, "", PASS),
+        ("aabbcc-", {"zoneSpread": "Required"}, "", PASS),
+    ],
+)
+def test_a_required_spread_limits_the_nodes_to_what_the_smallest_zone_allows(zones, pods, used, expected):
+    spec = spec_with(nodes=5, pods=pods)
+    found = placement.judge_placement(spec, rendered(spec)["pod.joiner"], status_with(machines=used), machines(zones))
+    assert results(found)[0] is expected
+
+
 def test_storage_classes():
     def default(name, created, **fields):
         marks = {"storageclass.kubernetes.io/is-default-class": "true"}

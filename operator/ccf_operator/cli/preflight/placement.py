@@ -35,7 +35,8 @@ def judge_placement(
         inventory.show({"type": "ADDED", "object": machine})
     body = pod["spec"]
     scheduling = {"node_selector": body.get("nodeSelector") or {}, "tolerations": body.get("tolerations") or []}
-    hosts = [one for one in inventory.hosts_for(spec.pods.model_copy(update=scheduling)) or () if one.schedulable]
+    selected = inventory.hosts_for(spec.pods.model_copy(update=scheduling)) or ()
+    hosts = [one for one in selected if one.schedulable]
     if not hosts:
         message = "No Kubernetes node accepts the pods."
         return [
@@ -44,15 +45,44 @@ def judge_placement(
         ]
     used = [record.machine.name for record in status.joined_nodes() if record.machine is not None]
     zones = {one["metadata"]["name"]: (one["metadata"].get("labels") or {}).get(ZONE) for one in machines}
-    required = [
-        one["topologyKey"]
+    required = {
+        one["topologyKey"]: one["maxSkew"]
         for one in body.get("topologySpreadConstraints") or ()
         if one["whenUnsatisfiable"] == "DoNotSchedule"
-    ]
-    return [
-        _hosts(spec, hosts, used, required),
-        _zones(spec, hosts, [zones.get(one) for one in used], ZONE in required),
-    ]
+    }
+    for_hosts = _hosts(spec, hosts, used, list(required))
+    if for_hosts.result is not Result.FAILURE:
+        for_hosts = _blocked_by_spread(spec, selected, used, required) or for_hosts
+    return [for_hosts, _zones(spec, hosts, [zones.get(one) for one in used], ZONE in required)]
+
+
+def _blocked_by_spread(
+    spec: CCFNetworkSpec, selected: Sequence[HostView], used: Sequence[str], max_skews: Mapping[str, int]
+) -> Finding | None:
+    """Return a finding if a required spread constraint keeps some nodes from being scheduled.
+
+    The scheduler counts every domain that the node selector matches, even if none of its Kubernetes nodes accepts pods.
+    """
+    each = 1 if spec.pods.host_spread is Spread.REQUIRED else spec.nodes
+    labelled = [one for one in selected if all(one.domain(key) is not None for key in max_skews)]
+    if not labelled:
+        return None
+    for key, max_skew in max_skews.items():
+        room = Counter[str]()
+        for host in labelled:
+            room[host.domain(key) or ""] += each if host.schedulable else used.count(host.name)
+        least, smallest = min((count, domain) for domain, count in room.items())
+        if (fitting := sum(min(count, least + max_skew) for count in room.values())) < spec.nodes:
+            return Finding(
+                HOSTS,
+                # The constraint does not stop nodes that already run, or the joiners of a recovery.
+                Result.FAILURE if len(used) < spec.nodes else Result.WARNING,
+                f"The required spread across {key} allows only {fitting} of {counted(spec.nodes, 'CCF node')}, "
+                f"because {smallest} can run {least or 'none'} of them.",
+                "Provide Kubernetes nodes there that accept the pods, exclude it with spec.pods.nodeSelector, or do "
+                "not require this spread in spec.pods.",
+            )
+    return None
 
 
 def _hosts(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str], required: Sequence[str]) -> Finding:

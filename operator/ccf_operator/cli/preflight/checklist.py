@@ -21,7 +21,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.kubectl import Object
 from ccf_operator.cli.network import from_objects
 from ccf_operator.cli.operator_pods import OperatorPod
-from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, storage
+from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, recovery, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.manifest import Manifest
@@ -167,6 +167,7 @@ class Checklist:
             *storage.judge_class(spec.storage, classes),
             storage.judge_access_mode(spec.storage, destinations),
             *await self._members(network, spec, status),
+            *await self._recovery(spec),
             *self._ledgers(network, status, backups),
         ]
 
@@ -277,6 +278,13 @@ class Checklist:
             result = Result.FAILURE if failure.code is Exit.UNSAFE else Result.SKIPPED
             return [files, Finding(members.SHARES, result, failure.why, failure.fix)]
         return [files, members.judge_shares(people, threshold)]
+
+    async def _recovery(self, spec: CCFNetworkSpec) -> list[Finding]:
+        findings = recovery.judge_mode(spec.recovery.mode)
+        if (wanted := spec.recovery.snapshot_before) is not None:
+            classes = await self.cluster.items(f"volumesnapshotclasses.{labels.VOLUME_SNAPSHOT_GROUP}", "")
+            findings.append(recovery.judge_snapshots(wanted, classes))
+        return findings
 
     def _ledgers(self, network: NetworkRef, status: NetworkStatus, backups: ledgers.Backups | Refused) -> list[Finding]:
         commands, started = NetworkCommands(network.name, network.namespace), status.service.certificate is not None

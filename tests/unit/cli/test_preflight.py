@@ -304,6 +304,12 @@ def test_a_required_spread_limits_the_nodes_to_what_the_smallest_zone_allows(zon
     assert results(found)[0] is expected
 
 
+def test_the_fix_for_crowded_nodes_is_a_rebalance():
+    spec = spec_with(pods={"hostSpread": "Preferred"})
+    found = placement.judge_placement(spec, rendered(spec)["pod.joiner"], status_with(machines="002"), machines("aabc"))
+    assert [one.fix.partition("run: ")[2] for one in found] == [COMMANDS.plugin("rollout rebalance")] * 2
+
+
 def test_storage_classes():
     def default(name, created, **fields):
         marks = {"storageclass.kubernetes.io/is-default-class": "true"}

@@ -13,7 +13,8 @@ from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.domain.observation import HostView
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, nodes_per_domain
 from ccf_operator.kube.host_inventory import HostInventory
-from ccf_operator.model.labels import HOSTNAME, ZONE
+from ccf_operator.model.command_lines import NetworkCommands
+from ccf_operator.model.labels import HOSTNAME, NETWORK, ZONE
 from ccf_operator.model.plurals import counted
 
 HOSTS, ZONES = "placement.hosts", "placement.zones"
@@ -50,10 +51,12 @@ def judge_placement(
         for one in body.get("topologySpreadConstraints") or ()
         if one["whenUnsatisfiable"] == "DoNotSchedule"
     }
-    for_hosts = _hosts(spec, hosts, used, list(required))
+    commands = NetworkCommands(pod["metadata"]["labels"][NETWORK], pod["metadata"]["namespace"])
+    rebalance = f"To move nodes one at a time, run: {commands.plugin('rollout rebalance')}"
+    for_hosts = _hosts(spec, hosts, used, list(required), rebalance)
     if for_hosts.result is not Result.FAILURE:
         for_hosts = _blocked_by_spread(spec, selected, used, required) or for_hosts
-    return [for_hosts, _zones(spec, hosts, [zones.get(one) for one in used], ZONE in required)]
+    return [for_hosts, _zones(spec, hosts, [zones.get(one) for one in used], ZONE in required, rebalance)]
 
 
 def _blocked_by_spread(
@@ -85,7 +88,9 @@ def _blocked_by_spread(
     return None
 
 
-def _hosts(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str], required: Sequence[str]) -> Finding:
+def _hosts(
+    spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str], required: Sequence[str], rebalance: str
+) -> Finding:
     labelled = [one for one in hosts if all(one.domain(key) is not None for key in required)]
     if not labelled and (keys := [key for key in required if key not in (ZONE, HOSTNAME)]):
         message = f"No Kubernetes node has all labels of the required spread constraints: {', '.join(keys)}."
@@ -98,7 +103,7 @@ def _hosts(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str],
         return Finding(HOSTS, Result.FAILURE if apart else Result.WARNING, f"{have} {effect}", _ADD_HOSTS)
     if len(used) > 2 and not spec.is_confidential and (critical := critical_domains(nodes_per_domain(used), len(used))):
         message = f"The service loses its quorum if Kubernetes node {' or '.join(critical)} fails."
-        return Finding(HOSTS, Result.WARNING, message, "Set spec.pods.hostSpread: Required.")
+        return Finding(HOSTS, Result.WARNING, message, rebalance)
     if apart and count == spec.nodes:
         return Finding(
             HOSTS, Result.WARNING, f"{have} None is spare for a rollout or to replace a lost one.", _ADD_HOSTS
@@ -106,7 +111,9 @@ def _hosts(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str],
     return Finding(HOSTS, Result.PASS, "Enough Kubernetes nodes accept the pods.")
 
 
-def _zones(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str | None], required: bool) -> Finding:
+def _zones(
+    spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str | None], required: bool, rebalance: str
+) -> Finding:
     each = 1 if spec.pods.host_spread is Spread.REQUIRED else spec.nodes
     room = Counter({zone: each * count for zone, count in nodes_per_domain(one.domain(ZONE) for one in hosts).items()})
     if not room:
@@ -123,7 +130,7 @@ def _zones(spec: CCFNetworkSpec, hosts: Sequence[HostView], used: Sequence[str |
     current = nodes_per_domain(used)
     if critical := critical_domains(current, len(used)):
         message = f"The service loses its quorum if zone {' or '.join(critical)} fails ({_listed(current)})."
-        return Finding(ZONES, Result.WARNING, message, "Replace a CCF node in that zone to spread the nodes.")
+        return Finding(ZONES, Result.WARNING, message, rebalance)
     return Finding(ZONES, Result.PASS, f"The service can survive the loss of one zone ({_listed(current or best)}).")
 
 

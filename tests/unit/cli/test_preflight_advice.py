@@ -9,7 +9,7 @@ from unittest.mock import create_autospec
 import pytest
 
 from ccf_operator.api.spec import Storage
-from ccf_operator.cli.preflight import storage
+from ccf_operator.cli.preflight import installation, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.checklist import NETWORK, Checklist
 from ccf_operator.cli.preflight.findings import Refused, Result
@@ -35,6 +35,10 @@ def test_a_namespace_without_networks_is_reported_as_skipped():
 )
 def test_the_fix_names_what_resolves_the_refusal(error, setting):
     assert setting in (judge_dry_run("pod.copier", "the pod", Refused(error), DryRunContext()).fix or "")
+
+
+def test_a_missing_operator_may_have_another_name():
+    assert "nameOverride" in (installation.judge_operator([], "prod").fix or "")
 
 
 def test_checks_that_need_a_missing_storage_class_refer_to_its_finding():

@@ -27,7 +27,10 @@ def judge_operator(pods: Sequence[OperatorPod] | Refused, namespace: str) -> Fin
     if isinstance(pods, Refused):
         return pods.finding(RUNNING)
     if not pods:
-        fix = "Install the operator. If it is installed, find out why its pods do not run."
+        fix = (
+            "Install the operator. If it is installed, find out why its pods do not run. The check cannot find an "
+            "operator that was installed with the chart value nameOverride."
+        )
         return Finding(RUNNING, Result.FAILURE, f"No running pod has the label {SELECTOR}.", fix)
     if not (relevant := watching(pods, namespace)):
         fix = "Add the namespace to the chart value watchNamespaces."

@@ -177,3 +177,73 @@ def test_an_empty_volume_does_not_become_recoverable_when_its_node_terminates(mo
     kill(history)
     history.settle()
     assert (history.status.reason, recoverable(history)) == (Reason.NOTHING_RECOVERED, expected)
+
+
+def lose_two_of_three(**spec):
+    """Return an open service on a copying runtime that has just lost its quorum, and the name of its last node."""
+    history = History(pods={"runtimeClassName": COPYING_RUNTIME}, **spec)
+    history.settle()
+    history.open()
+    history.settle()
+    *others, survivor = names(history)
+    kill(history, *others)
+    return history, survivor
+
+
+def assert_kept(history, survivor):
+    assert (names(history), history.status.node(survivor).stop, history.status.attempt) == ([survivor], None, None)
+    assert_blocked(history)
+    assert history.asks(ActionKind.END_NODES)
+
+
+@pytest.mark.parametrize("recovery", [{}, {"mode": "Manual"}, {"mode": "Disabled"}, {"allowUnverifiedVolumes": True}])
+def test_a_survivor_with_the_only_ledger_is_not_fenced(recovery):
+    history, survivor = lose_two_of_three(recovery=recovery)
+    history.settle()
+    history.pass_time(3600)
+    run(history, 6)
+    assert_kept(history, survivor)
+    assert not history.status.history
+
+
+def test_the_recovery_begins_when_the_pod_of_the_survivor_is_deleted(wording):
+    history, survivor = lose_two_of_three()
+    history.settle()
+    assert_kept(history, survivor)
+    assert f"{history.status.message}\n{history.status.next_step}" == wording
+    history.delete_by_hand(survivor)
+    history.settle()
+    assert history.status.reason == Reason.NOTHING_RECOVERED
+
+
+def test_an_administrator_can_start_the_recovery_despite_the_survivor():
+    history, survivor = lose_two_of_three()
+    history.settle()
+    assert_kept(history, survivor)
+    history.start_recovery()
+    history.settle()
+    assert (history.status.reason, names(history)) == (Reason.NOTHING_RECOVERED, [])
+
+
+def test_a_survivor_with_an_unchecked_volume_is_fenced():
+    history, survivor = lose_two_of_three(storage={"accessMode": "ReadWriteOncePod"})
+    history.settle()
+    assert survivor not in names(history)
+
+
+def test_an_attempt_is_abandoned_if_the_check_of_an_unfenced_survivor_fails_later():
+    history = History(pods={"runtimeClassName": COPYING_RUNTIME})
+    history.refused = frozenset({CheckWrites})
+    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    history.open()
+    history.settle()
+    *others, survivor = names(history)
+    history.process(survivor).mute = True
+    kill(history, *others)
+    reconcile_until(history, lambda: history.status.attempt is not None)
+    history.refused = frozenset()
+    history.pass_time(RETRY_AFTER.total_seconds())
+    run(history, 6)
+    history.process(survivor).mute = False
+    history.settle()
+    assert_kept(history, survivor)

@@ -25,7 +25,7 @@ from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
-from ccf_operator.domain.recovery.next_attempt import unfinished_start
+from ccf_operator.domain.recovery.next_attempt import survivors_to_keep, unfinished_start
 from ccf_operator.domain.recovery.recovered_network import awaited_joiners, losers
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots, is_overdue
 from ccf_operator.domain.restore.from_backup import awaits_backup
@@ -172,6 +172,11 @@ class Facts:
         return (
             self.context.spec.recovery.mode is RecoveryMode.DISABLED and unfinished_start(self.context.status) is None
         )
+
+    @cached_property
+    def kept_survivors(self) -> list[NodeRecord]:
+        """The nodes that prevent the next attempt, because fencing them would destroy their ledgers."""
+        return survivors_to_keep(self.context) if unfinished_start(self.status) is None else []
 
     @cached_property
     def blocking_deletion(self) -> Deletion | None:

@@ -146,6 +146,8 @@ RULES = (
     # A service that has been opened.
     _when(
         lambda f: f.verdict is Verdict.LOST,
+        # This rule is first because the advice for a disabled recovery would terminate the survivors.
+        Rule(Phase.BLOCKED, Reason.LEDGER_NOT_ON_VOLUME, lambda f: bool(f.kept_survivors)),
         Rule(Phase.BLOCKED, Reason.RECOVERY_DISABLED, lambda f: f.is_recovery_disabled),
         Rule(Phase.BLOCKED, Reason.RECOVERY_PAUSED, lambda f: f.status.paused is not None),
         Rule(Phase.BLOCKED, Reason.VOLUMES_TAKEN, lambda f: f.blocking_deletion is not None),

@@ -37,7 +37,11 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
-from ccf_operator.domain.presentation.write_check_summary import describe_unchecked, ledger_not_on_volume
+from ccf_operator.domain.presentation.write_check_summary import (
+    describe_unchecked,
+    ledger_not_on_volume,
+    survivors_kept,
+)
 
 DELETING = "The operator is terminating the nodes. The volumes are kept."
 
@@ -82,6 +86,8 @@ def _describe_reason(state: PhaseState) -> Message:
             return hold_summary.checking_nodes()
         case Reason.PLATFORM_MISMATCH:
             return platform_summary.platform_mismatch(context)
+        case Reason.LEDGER_NOT_ON_VOLUME if facts.was_opened and facts.status.attempt is None:
+            return survivors_kept(context, facts.kept_survivors)
         case Reason.LEDGER_NOT_ON_VOLUME:
             return ledger_not_on_volume(context)
 

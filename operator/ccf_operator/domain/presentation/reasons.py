@@ -503,10 +503,12 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.LEDGER_NOT_ON_VOLUME,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "A node of the new or recovered service has a RuntimeClass, and its writes do not reach its volume. The "
-        "operator does not ask the members to open the service.",
+        "A node has a RuntimeClass, and its writes do not reach its volume. The operator does not ask the members to "
+        "open a new or recovered service. If an open service has lost its quorum, the operator does not start a "
+        "recovery while that node runs.",
         "Remove or change `spec.pods.runtimeClassName` and replace the service, as `nextStep` shows. To accept the "
-        "risk, set `spec.recovery.allowUnverifiedVolumes`.",
+        "risk, set `spec.recovery.allowUnverifiedVolumes`. After a quorum loss, copy the ledger out of the node's pod "
+        "instead, and then delete the pod.",
         runbook=Runbook.PROTECTION_MISSING,
     ),
     Meaning(

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Sequence
 
 from ccf_operator.api.node_status import NodeRecord, WriteCheckResult
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.contract import layout
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.hold_summary import replace_service
 from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for, for_person, listed
@@ -59,6 +61,26 @@ def ledger_not_on_volume(context: ReadOnlyContext) -> Message:
     steps = replace_service(context, _CORRECTION)
     advice = for_person(ActionKind.FIX_INPUTS, *steps, accept, targets=[record.name for record in nodes])
     problem = join_sentences(_describe_missing(nodes), "The members must not open this service.")
+    return Message(problem).with_advice(advice)
+
+
+def survivors_kept(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Message:
+    """Return the message for a recovery that waits because these nodes have their ledgers only in their pods."""
+    kubectl, pods = commands_for(context).kubectl, [record.pod_name for record in nodes]
+    mounts = posixpath.commonpath([layout.CURRENT, layout.VOLUME])  # A ledger can start in an older generation.
+    copies = (kubectl("cp", "-c", layout.CCF, f"{pod}:{mounts}", pod) for pod in pods)
+    copy = Step("Copy the ledger out of each pod, and check the copy:", "\n".join(copies))
+    delete = Step(
+        "The recovery reads only the volumes, so keep your copy. To let the recovery start, which destroys the ledger "
+        "in each pod, run:",
+        kubectl("delete", "pod", *pods),
+    )
+    problem = join_sentences(
+        "The quorum is permanently lost. The operator does not start a recovery, because that could destroy the last "
+        "copy of the ledger.",
+        _describe_missing(nodes),
+    )
+    advice = for_person(ActionKind.END_NODES, copy, delete, targets=[record.name for record in nodes])
     return Message(problem).with_advice(advice)
 
 

@@ -18,12 +18,14 @@ from ccf_operator.api.attempt_status import (
     Start,
     Timeline,
 )
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.deletions import deletion_blocking_recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import may_still_answer
 from ccf_operator.domain.recovery.tokens import attempt_token
@@ -57,8 +59,23 @@ def _volumes_with_a_ledger(status: NetworkStatus) -> list[str]:
 
 
 def _begins_automatically(context: ReadOnlyContext) -> bool:
-    wanted = context.spec.recovery.mode is not RecoveryMode.DISABLED or unfinished_start(context.status) is not None
+    is_held = context.spec.recovery.mode is RecoveryMode.DISABLED or bool(survivors_to_keep(context))
+    wanted = not is_held or unfinished_start(context.status) is not None
     return context.status.paused is None and wanted and context.now >= next_attempt_time(context.status, context.now)
+
+
+def survivors_to_keep(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Return the service's nodes whose ledger exists only in their pods. No automatic recovery runs while one remains.
+
+    An unresponsive node counts until its pod is deleted. `allowUnverifiedVolumes` makes no difference, because such a
+    service usually needed that setting to open.
+    """
+    return [
+        record
+        for record in context.status.service_nodes()
+        if lacks_ledger(record) and record.ended is None and record.stop is None
+        if (pod := context.pod(record)) is not None and not pod.deleting
+    ]
 
 
 def next_attempt_time(status: NetworkStatus, now: datetime) -> datetime:

@@ -28,6 +28,7 @@ from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.fencing import revocably_fenced
+from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
@@ -86,6 +87,8 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         attempt_lifecycle.abandon_attempt(draft, f"The old service has regained its quorum. {loss.why}")
     elif draft.spec.recovery.mode is RecoveryMode.DISABLED and attempt.start is None:
         attempt_lifecycle.abandon_attempt(draft, "Recovery was disabled in spec.recovery.mode.")
+    elif attempt.start is None and (kept := survivors_to_keep(draft)):
+        attempt_lifecycle.abandon_attempt(draft, f"The ledger of node {kept[0].name} exists only in its pod.")
     else:
         retry_corrected_candidates(draft)
         fence_volumes(draft, loss)

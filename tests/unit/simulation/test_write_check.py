@@ -97,6 +97,15 @@ def test_a_refused_check_does_not_block_the_opening_and_is_repeated():
     assert recoverable(history) == ("True", "VolumesPresent")
 
 
+@pytest.mark.parametrize(("mode", "cause"), [("ReadWriteOncePod", "ReadWriteOncePod"), ("ReadWriteOnce", "refused")])
+def test_a_check_that_cannot_run_is_reported_before_the_opening(mode, cause):
+    history = History(1, pods={"runtimeClassName": SHARING_RUNTIME}, storage={"accessMode": mode})
+    history.refused = frozenset({CheckWrites})
+    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    assert (recoverable(history), history.status.opening_hold) == (("False", "LedgerUnchecked"), None)
+    assert cause in next(one.message for one in history.status.conditions if one.type == "Recoverable")
+
+
 def test_an_exclusive_volume_is_reported_as_unchecked(wording):
     history = History(1, pods={"runtimeClassName": SHARING_RUNTIME}, storage={"accessMode": "ReadWriteOncePod"})
     history.settle()

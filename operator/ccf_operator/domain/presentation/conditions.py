@@ -56,6 +56,7 @@ from ccf_operator.domain.presentation.volume_summary import (
 )
 from ccf_operator.domain.presentation.write_check_summary import (
     LEDGER_UNCHECKED,
+    describe_unchecked,
     summarize_missing,
     summarize_unchecked,
 )
@@ -137,7 +138,8 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         "policy is Delete. The other reasons report damaged or incomplete ledgers, or "
         "[objects that are being deleted](../runbooks/volumes-at-risk.md). Unknown means that the operator has not "
         "confirmed that the writes of a node with a RuntimeClass "
-        "[reach its volume](../runbooks/protection-missing.md).",
+        "[reach its volume](../runbooks/protection-missing.md). Before the service first opens, the condition is "
+        "always False, and `LedgerUnchecked` means that this check could not run.",
         _code_list(
             "VolumesPresent",
             "VolumesDieWithClaims",
@@ -426,6 +428,8 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if (missing := summarize_missing(context)) is not None:
         return missing
     if status.service.opened_at is None:
+        if cause := describe_unchecked(context):
+            return ConditionState(False, LEDGER_UNCHECKED, cause)
         return ConditionState(False, "NotOpenYet", "The service has never been opened.")
     nodes = status.configuration.nodes if status.configuration is not None else []
     volumes = [r.volume for node in nodes if (r := status.by_node_id(node)) is not None]

@@ -352,3 +352,20 @@ async def test_a_suggested_command_keeps_the_policy(members):
         await members.sign(who, f"open {options}")
     await members.run(f"prepare open {options} --cert bob_cert.pem --out open")
     assert f"kubectl-ccf submit-share {options} --url" in members.out
+
+    fetch = f"share {options} --cert bob_cert.pem --out"
+    assert await members.run(f"{fetch} share") == Exit.DONE
+    assert f"prepare submit-share --share - --out submit {options} --url" in members.out
+    save("policy.json", json.dumps({"acceptVirtual": True, "hostData": ["1" * 64]}))
+    assert await members.run(f"{fetch} refused") == Exit.UNSAFE
+
+
+async def test_the_suggested_renewal_keeps_the_known_service(members):
+    node = await open_service(members.sandbox)
+    members.use(node)
+    save("service_cert.pem", await node.service_certificate())
+    assert await members.run("certificates") == Exit.DONE
+    assert ("kubectl-ccf renew --url" in members.out, members.err) == (True, "")
+    assert await members.run(f"certificates {KNOWN}") == Exit.DONE
+    assert f"kubectl-ccf renew {KNOWN} --url" in members.out
+    assert await members.run("certificates --known-service bob_cert.pem") == Exit.UNSAFE

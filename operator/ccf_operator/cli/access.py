@@ -46,7 +46,7 @@ class Access(Protocol):
         """Return a sentence that tells the member what to do if the command reached the wrong node."""
 
     def command(self, verb: str, *arguments: str) -> str:
-        """Return a member command for the same service."""
+        """Return a member command for the same service, with the options for the member's own checks."""
 
     def unreachable(self, why: str) -> Failure:
         """Return the failure for a node that does not respond."""

@@ -26,6 +26,7 @@ from ccf_operator.cli.member_checks import with_knowledge_checks
 from ccf_operator.cli.network import Network, Pod, load, with_pod
 from ccf_operator.cli.node_queries import query_nodes
 from ccf_operator.cli.proposal_messages import node_rows
+from ccf_operator.cli.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.service import Expected, check, expected_service, recovered_up_to
 from ccf_operator.cli.session import Session
 from ccf_operator.domain.backup_text import describe_backup, restored_backups
@@ -46,6 +47,7 @@ class ClusterAccess:
     network: Network
     answers: NodeAnswers
     address: str
+    repeated: RepeatedOptions = NO_OPTIONS
 
     @property
     def node_names(self) -> Mapping[str, str]:
@@ -57,14 +59,14 @@ class ClusterAccess:
 
     @property
     def status_command(self) -> str:
-        return self.command("status")
+        return plugin_command("status", self.network.name)
 
     @property
     def node_advice(self) -> str:
         return "Check the node that you selected with --node, or omit that option to let the plugin select one."
 
     def command(self, verb: str, *arguments: str) -> str:
-        return plugin_command(*verb.split(), self.network.name, *arguments)
+        return plugin_command(*verb.split(), self.network.name, *arguments, *self.repeated.accepted_by(verb))
 
     def unreachable(self, why: str) -> Failure:
         return _unreachable(why)
@@ -93,7 +95,7 @@ class ClusterAccess:
         service.require_members_requested(self.network)
 
     def require_viable_joiners(self, actions: Sequence[Action]) -> None:
-        proposal_check.require_viable_joiners(self.network, actions)
+        proposal_check.require_viable_joiners(self.network, actions, self.repeated)
 
     def proposal_problem(self, actions: Sequence[Action], expected: Expected) -> str:
         return proposal_check.proposal_problem(actions, expected, self.node_names)
@@ -152,6 +154,7 @@ async def open_session(
     node: str | None = None,
     connectivity: Route = Route.AUTO,
     known: Knowledge = NOTHING,
+    repeated: RepeatedOptions = NO_OPTIONS,
 ) -> AsyncIterator[Session]:
     """Open a session with `node`, or with the most suitable node. Raises Failure if none is available."""
     network = await load(kubectl, name)
@@ -160,7 +163,9 @@ async def open_session(
         network = await with_pod(kubectl, network, node)
     async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
         node_answers = await query_nodes(open_routes, network)
-        async with connect_session(kubectl, open_routes, network, node_answers, node=node, known=known) as session:
+        async with connect_session(
+            kubectl, open_routes, network, node_answers, node=node, known=known, repeated=repeated
+        ) as session:
             yield session
 
 
@@ -173,6 +178,7 @@ async def connect_session(
     *,
     node: str | None = None,
     known: Knowledge = NOTHING,
+    repeated: RepeatedOptions = NO_OPTIONS,
 ) -> AsyncIterator[Session]:
     """Open a session like `open_session`, from node responses that the caller already has."""
     expected, pod = expected_service(network), _choose(network, node_answers, node)
@@ -183,7 +189,7 @@ async def connect_session(
         raise _unreachable(str(error)) from error
     assert answers.node_id is not None
     async with _client(address, expected, answers.node_id) as client:
-        access = ClusterAccess(kubectl, network, answers, address)
+        access = ClusterAccess(kubectl, network, answers, address, repeated)
         session = Session(access, expected, pod.name, answers.node_id, checks, client, known)
         reported = answers.network
         yield await with_knowledge_checks(

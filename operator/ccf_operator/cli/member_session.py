@@ -17,6 +17,7 @@ from ccf_operator.cli.options import ServiceOptions, checked_url
 from ccf_operator.cli.output import checks, print_sections
 from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.proposal_messages import opens_service, supported_actions
+from ccf_operator.cli.repeated_options import RepeatedOptions
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.target import Target
 from ccf_operator.cli.terminal import error_console
@@ -29,17 +30,23 @@ async def session_of(
 ) -> AsyncIterator[Session]:
     """Open a session through the cluster or at the URL. Raises Failure if that fails or the options are invalid."""
     known = load_knowledge(options, has_url=target.url is not None)
+    # A member accepts a failed check for one command, so suggested commands do not repeat that.
+    repeated = RepeatedOptions(replace(options, accept_failed=None).flags, policy.options.flags)
     if target.url is None:
         opening = open_session(
-            target.kubectl, target.label, node=options.node, connectivity=options.connectivity, known=known
+            target.kubectl,
+            target.label,
+            node=options.node,
+            connectivity=options.connectivity,
+            known=known,
+            repeated=repeated,
         )
     else:
         unused = {"--node": options.node is not None, "--connectivity": options.connectivity is not Route.AUTO}
         checked_url(target.url, [flag for flag, is_set in unused.items() if is_set])
         if signs and known.witnessed is None:
             raise unknown_service(target)
-        # A member accepts a failed check for one command, so suggested commands do not repeat that.
-        opening = open_url_session(target, known, replace(options, accept_failed=None).flags, policy.options.flags)
+        opening = open_url_session(target, known, repeated)
     async with opening as session:
         if (unconfirmed := session.unconfirmed) is not None and not signs:
             error_console().print(f"warning: {unconfirmed.why} {unconfirmed.fix}", style="warn", soft_wrap=True)

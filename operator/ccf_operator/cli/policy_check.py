@@ -49,7 +49,12 @@ class PolicyCheck:
 
     async def require_trusted_nodes(self, session: Session) -> None:
         """Raise Failure (UNSAFE) unless all trusted nodes pass. `member_checks` checks those of a recovered service."""
-        if self.attester is not None and session.expected.recovered_from is None:
+        if session.expected.recovered_from is None:
+            await self.require_share_recipients(session)
+
+    async def require_share_recipients(self, session: Session) -> None:
+        """Raise Failure (UNSAFE) unless all trusted nodes pass, whether or not the service was recovered."""
+        if self.attester is not None:
             _require_passed(session, await self.attester.attest(session, trusted=True))
 
     async def require_for(self, session: Session, request: Request, out: Console | None = None) -> None:
@@ -92,7 +97,7 @@ def _require_passed(session: Session, nodes: Sequence[AttestedNode]) -> None:
             Exit.UNSAFE,
             "These nodes do not pass your attestation policy:" + "".join(problems),
             "Do not sign anything for them, and notify the other members. To see every check, run: "
-            f"{session.access.command('attestation')} --policy FILE",
+            f"{session.access.command('attestation')}",
         )
 
 

@@ -14,6 +14,7 @@ from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.network import Network
+from ccf_operator.cli.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.service import Expected
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objections
 from ccf_operator.model.command_lines import plugin_command
@@ -81,7 +82,7 @@ def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
     return ""
 
 
-def require_viable_joiners(network: Network, actions: Iterable[Action]) -> None:
+def require_viable_joiners(network: Network, actions: Iterable[Action], repeated: RepeatedOptions = NO_OPTIONS) -> None:
     """Raise Failure if the actions would trust a node that cannot join."""
     for joiner, objection in trust_objections(network.status, actions):
         why = f"Node {joiner.name} {_OBJECTIONS[objection].format(target=joiner.join_target)}."
@@ -97,5 +98,5 @@ def require_viable_joiners(network: Network, actions: Iterable[Action]) -> None:
             Exit.UNSAFE,
             problem,
             "Warn the other members. To propose the node changes that are needed now, run: "
-            f"{plugin_command('trust', network.name)}",
+            f"{plugin_command('trust', network.name, *repeated.accepted_by('trust'))}",
         )

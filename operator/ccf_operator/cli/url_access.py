@@ -25,6 +25,7 @@ from ccf_operator.cli.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.member_checks import with_knowledge_checks
 from ccf_operator.cli.proposal_check import foreign_node, opening_problem
 from ccf_operator.cli.proposal_messages import node_rows
+from ccf_operator.cli.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.service import Check, Expected, ServiceFinding, recovered_up_to
 from ccf_operator.cli.session import Session
 from ccf_operator.cli.target import FIND_NODE_IDS, Target
@@ -34,12 +35,10 @@ from ccf_operator.member.records import AWAITING_MEMBERS, Identity, ServiceView
 from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
 
-_SIGNS_WITH_POLICY = frozenset({"open", "propose", "submit-share", "trust", "vote"})
-
 
 @dataclass(frozen=True)
 class UrlAccess:
-    """Implements `Access` without the operator. `flags` are the member's options that suggested commands repeat.
+    """Implements `Access` without the operator.
 
     The governance Service has endpoints only while members should act, so the address replaces the checks of the
     operator's phase.
@@ -47,9 +46,7 @@ class UrlAccess:
 
     target: Target
     connection: Connection
-    flags: Sequence[str] = ()
-    policy_flags: Sequence[str] = ()
-    """The attestation options, which only some commands accept."""
+    repeated: RepeatedOptions = NO_OPTIONS
 
     @property
     def node_names(self) -> Mapping[str, str]:
@@ -68,8 +65,7 @@ class UrlAccess:
         return "Check --url."
 
     def command(self, verb: str, *arguments: str) -> str:
-        policy = self.policy_flags if verb.removeprefix("prepare ") in _SIGNS_WITH_POLICY else ()
-        return self.target.command(verb, *arguments, *self.flags, *policy)
+        return self.target.command(verb, *arguments, *self.repeated.accepted_by(verb))
 
     def unreachable(self, why: str) -> Failure:
         return _not_ready(self.target, why)
@@ -162,7 +158,7 @@ def named_node_changes(
 
 @asynccontextmanager
 async def open_url_session(
-    target: Target, known: Knowledge = NOTHING, flags: Sequence[str] = (), policy_flags: Sequence[str] = ()
+    target: Target, known: Knowledge = NOTHING, repeated: RepeatedOptions = NO_OPTIONS
 ) -> AsyncIterator[Session]:
     """Open a session with a node at the target's URL. Raises Failure if no node of a CCF service responds."""
     assert target.url is not None
@@ -171,7 +167,7 @@ async def open_url_session(
             connection = await stack.enter_async_context(connect(target.url))
         except (Unreachable, Untrusted) as error:
             raise _connection_failure(target, error) from error
-        yield await _identified(UrlAccess(target, connection, flags, policy_flags), known)
+        yield await _identified(UrlAccess(target, connection, repeated), known)
 
 
 async def _identified(access: UrlAccess, known: Knowledge) -> Session:

@@ -338,3 +338,19 @@ def test_attestation_without_a_policy_shows_the_values(node, capsys, wording):
     del node.rows[PEER], node.quotes[PEER]
     assert run(["attestation", "bank"]) == Exit.DONE
     assert capsys.readouterr().out.replace(CONNECTED[:8], "aaaaaaaa") == wording
+
+
+@pytest.mark.parametrize("known", [[], ["--known-service", "service.pem"]])
+def test_a_suggested_command_keeps_the_options_that_it_accepts(node, capsys, known):
+    def suggested(*words):
+        run([*words, *known, *KEYS, "--yes", "--accept-failed-check", "Lineage"])
+        return capsys.readouterr().err.rpartition("kubectl ccf ")[2].split()
+
+    Path("service.pem").write_text(SERVICE)
+    node.status = "Recovering"
+    assert suggested("submit-share", "bank", *SHARE) == ["open", "bank", *known]
+    assert suggested("submit-share", "bank", *SHARE, *POLICY) == ["open", "bank", *known, *POLICY]
+    assert suggested("vote", "bank", "abcdef", "yes", *POLICY) == ["proposals", "bank", *known]
+    node.status = "Opening"
+    run_other_code(node, PEER)
+    assert suggested("open", "bank", *POLICY) == ["attestation", "bank", *known, *POLICY]

@@ -15,9 +15,11 @@ from ccf_operator.ccf.answer_fields import key
 from ccf_operator.ccf.response_parsing import parse
 from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.knowledge import load_knowledge
 from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, Output, on_service
+from ccf_operator.cli.options import Format, Known, KnownTxID, Output, ServiceOptions, Witness, on_service
 from ccf_operator.cli.output import Commands, Rows, print_sections, titled, write
+from ccf_operator.cli.repeated_options import RepeatedOptions
 from ccf_operator.cli.target import Target
 from ccf_operator.cli.terminal import console
 from ccf_operator.cli.url_access import open_url_session
@@ -40,14 +42,26 @@ class CertificateEnd:
 
 
 @on_service
-async def certificates(target: Target, output: Output = Format.TEXT) -> None:
-    """Show when certificates expire and who renews them."""
-    name = target.label
+async def certificates(
+    target: Target,
+    output: Output = Format.TEXT,
+    known_service: Known = None,
+    known_txid: KnownTxID = None,
+    witness: Witness = None,
+) -> None:
+    """Show when certificates expire and who renews them.
+
+    The suggested 'renew' command repeats --known-service, --known-txid and --witness. This command checks the service
+    against them only with --url. Otherwise, it reads the network's status and contacts no node.
+    """
+    service = ServiceOptions(known_service=known_service, known_txid=known_txid, witness=witness)
+    name, repeated = target.label, RepeatedOptions(service.flags)
     if target.url is None:
         status = (await load(target.kubectl, name)).status
-        found, renewal = list(certificate_ends(status)), _describe_renewal(status, name)
+        found, renewal = list(certificate_ends(status)), _describe_renewal(status, name, repeated)
     else:
-        async with open_url_session(target) as session:
+        async with open_url_session(target, load_knowledge(service, has_url=True), repeated) as session:
+            session.require_safe()
             found = [CertificateEnd("service", expires_at(session.expected.certificate))]
             found += await session.read("/gov/service/nodes", _node_certificate_ends)
             command = Commands(((session.access.command("renew"), ""),))
@@ -97,12 +111,12 @@ def _node_certificate_ends(body: object) -> list[CertificateEnd]:
     return found
 
 
-def _describe_renewal(status: NetworkStatus, name: str) -> list[Text | Commands]:
+def _describe_renewal(status: NetworkStatus, name: str, repeated: RepeatedOptions) -> list[Text | Commands]:
     if operator_renews(status):
         words = "The operator proposes a renewal after two thirds of a certificate's lifetime."
         return [Text(f"{words} {describe_renewal_delays(status)}".rstrip(), style="dim")]
     expiring = next((one for one in status.conditions if one.type == ConditionType.CERTIFICATES_EXPIRING), None)
     due = expiring is not None and expiring.status == "True"
     words = "The members must renew the certificates now." if due else "The members renew the certificates."
-    command = plugin_command("renew", name)
+    command = plugin_command("renew", name, *repeated.accepted_by("renew"))
     return [Text(f"{words} Each member runs:", style="ask" if due else "dim"), Commands(((command, ""),))]

@@ -216,13 +216,17 @@ async def submit_share(
 
 
 @on_service
-async def fetch_share(target: Target, cert: Certificate, out: Out, service: ServiceOptions) -> None:
+async def fetch_share(
+    target: Target, cert: Certificate, out: Out, service: ServiceOptions, attesting: AttestationOptions
+) -> None:
     """Download your encrypted recovery share to a file.
 
     Use this command if your encryption key is in an HSM or a key vault, and decrypt the share there.
     """
-    async with session_of(target, service) as session:
+    policy = PolicyCheck.load(attesting)
+    async with session_of(target, service, policy=policy) as session:
         session.require_safe()
+        await policy.require_share_recipients(session)
         member = load_certificate(cert).member_id
         encrypted = await proposal_messages.encrypted_share(session, member)
     write_new(out, encrypted)

@@ -36,6 +36,7 @@ from contract.sandbox import CONSTITUTION, RunningNode, Sandbox, until
 from contract.services import open_service
 from members import generate_member
 from pages import Reading
+from unit.attestation import generated
 from unit.member import views
 
 KNOWN = "--known-service service_cert.pem"
@@ -369,3 +370,21 @@ async def test_the_suggested_renewal_keeps_the_known_service(members):
     assert await members.run(f"certificates {KNOWN}") == Exit.DONE
     assert f"kubectl-ccf renew {KNOWN} --url" in members.out
     assert await members.run("certificates --known-service bob_cert.pem") == Exit.UNSAFE
+
+
+async def test_a_failed_policy_cannot_be_accepted(members):
+    await recover(members)
+    save("policy.yaml", generated.POLICY)
+    names = ["Platform", "Code", "TrustedNodes"]
+    options = f"{KNOWN} --policy policy.yaml " + " ".join(f"--accept-failed-check {name}" for name in names)
+
+    async def require_refusal(line):
+        assert (await members.attempt("bob", f"{line} {options}"), members.failed()) == (Exit.UNSAFE, names)
+        assert ("update your policy" in members.err, "--accept-failed-check" in members.err) == (True, False)
+
+    await require_refusal("open")
+    await members.sign("alice", f"open {KNOWN}")
+    [proposal] = await members.read("proposals")
+    await require_refusal(f"vote {proposal['proposalId']} yes")
+    await members.sign("bob", f"open {KNOWN}")
+    await require_refusal("submit-share --enc-key bob_enc.pem")

@@ -17,6 +17,9 @@ from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 from ccf_operator.model.user_text import BadInput, parse_json
 
+POLICY_CHECKS = frozenset({CheckName.PLATFORM, CheckName.CODE, CheckName.TRUSTED_NODES})
+"""The checks that apply a member's attestation policy. A member who provides a policy cannot accept their failure."""
+
 
 @dataclass(frozen=True)
 class Knowledge:
@@ -31,6 +34,7 @@ class Knowledge:
     accepted: frozenset[CheckName] = frozenset()
     is_strict: bool = False
     agent: State | None = None
+    has_policy: bool = False
 
     @property
     def also_previous(self) -> frozenset[str]:

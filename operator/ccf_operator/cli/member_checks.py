@@ -12,7 +12,7 @@ from ccf_operator.attestation.policy import Policy
 from ccf_operator.ccf.governance.gov_api import GovernanceError
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.knowledge import Knowledge
+from ccf_operator.cli.knowledge import POLICY_CHECKS, Knowledge
 from ccf_operator.cli.service import Check, ServiceFinding
 from ccf_operator.cli.session import Session
 from ccf_operator.member import checks
@@ -24,7 +24,7 @@ from ccf_operator.member.successor_rule import check_may_sign
 from ccf_operator.model.txid import TxID
 
 _LEDGER_CHECKS = frozenset({CheckName.LINEAGE, CheckName.NO_ROLLBACK})
-_NODE_CHECKS = frozenset({CheckName.PLATFORM, CheckName.CODE, CheckName.CHANNEL, CheckName.TRUSTED_NODES})
+_NODE_CHECKS = POLICY_CHECKS | {CheckName.CHANNEL}
 _OLD_SERVICE = Finding(
     CheckName.OLD_SERVICE_DOWN, Result.UNKNOWN, "Confirm that you can no longer reach the previous service."
 )
@@ -64,6 +64,7 @@ async def with_opening_checks(session: Session, policy: Policy | None) -> Sessio
     """
     if session.expected.recovered_from is None:
         return session
+    session = replace(session, known=replace(session.known, has_policy=policy is not None))
     known, witnessed = session.known, session.known.witnessed
     ask = [witnessed.tx_id] if witnessed is not None and witnessed.tx_id is not None else []
     with session.explaining_errors():
@@ -134,7 +135,7 @@ def _check(finding: Finding, known: Knowledge, *, refuses: bool = True) -> Check
         return Check(ServiceFinding.GOOD, what, name)
     if finding.result is Result.UNKNOWN or not refuses:
         return Check(ServiceFinding.DOUBT, what, name)
-    if name in known.accepted:
+    if name in known.accepted and not (known.has_policy and name in POLICY_CHECKS):
         return Check(ServiceFinding.DOUBT, f"{name} failed, and you accepted that: {finding.message}", name)
     return Check(ServiceFinding.BAD, what, name)
 

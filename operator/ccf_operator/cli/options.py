@@ -141,7 +141,7 @@ AcceptFailed = Annotated[
         "--accept-failed-check",
         metavar="NAME",
         help="Continue although a recovered service fails this check, for example NoRollback after an approved data "
-        "loss. You can repeat this option.",
+        "loss. Nodes must still pass --policy. You can repeat this option.",
         rich_help_panel=_SERVICE,
     ),
 ]

@@ -22,7 +22,7 @@ from ccf_operator.ccf.pinned_tls import NotEndorsed, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.access import Access
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.knowledge import NOTHING, Knowledge, can_be_accepted
+from ccf_operator.cli.knowledge import NOTHING, POLICY_CHECKS, Knowledge, can_be_accepted
 from ccf_operator.cli.service import Check, Expected, ServiceFinding
 from ccf_operator.member.connection import Unreachable, Untrusted
 from ccf_operator.model.identity import BadCertificate
@@ -62,7 +62,9 @@ class Session:
             f"Do not sign anything for this service. {self.access.node_advice} Notify the other members and the "
             "cluster administrator."
         )
-        if self.expected.recovered_from is not None and all(map(can_be_accepted, failed)):
+        if self.known.has_policy and not POLICY_CHECKS.isdisjoint(failed):
+            fix += " If you approved the code and the platform of these nodes, update your policy."
+        elif self.expected.recovered_from is not None and all(map(can_be_accepted, failed)):
             flags = " ".join(f"--accept-failed-check {name}" for name in failed)
             fix += f" If the members have confirmed the cause and you accept it, run the command again with: {flags}"
         listed = "".join(f"\n  - {problem}" for problem in self.bad)

@@ -53,6 +53,8 @@ async def with_knowledge_checks(
             recovery_count=recovery_count,
             before_recovery=True if is_recovering else None,
         )
+        if create_tx_id is not None and known.tx_id.seqno < create_tx_id.seqno:
+            finding = _unless_reused(finding, known.tx_id, session, previous, recovery_count)
         found.append(_check(finding, known))
     return replace(session, checks=(*session.checks, *found))
 
@@ -81,6 +83,11 @@ async def with_opening_checks(session: Session, policy: Policy | None) -> Sessio
     if known.is_strict:
         refusing = frozenset(CheckName) - {CheckName.THRESHOLD}
     findings = checks.check_recovered(view, witnessed, policy, datetime.now(UTC), also_previous=known.also_previous)
+    if ask:
+        previous = view.previous.key if view.previous is not None else None
+        findings = tuple(
+            _unless_reused(one, ask[0], session, previous, view.summary.recovery_count) for one in findings
+        )
     found = [
         _check(one, known, refuses=one.check in refusing)
         for one in (*findings, _OLD_SERVICE, _one_successor(known.agent, view))
@@ -114,6 +121,33 @@ def require_known_share(session: Session, encrypted: bytes) -> None:
     known = session.known.witnessed
     if session.expected.recovered_from is not None and known is not None and known.governance is not None:
         replace(session, checks=(_check(checks.check_encrypted_share(encrypted, known), session.known),)).require_safe()
+
+
+def _unless_reused(finding: Finding, tx_id: TxID, session: Session, previous: str | None, recoveries: int) -> Finding:
+    """Withdraw a passed NoRollback check if a service between the member's and this one could have reused the TxID.
+
+    The agent does not need this, because it never continues without a passed Lineage check and uses only its own TxID.
+    """
+    if finding.check is not CheckName.NO_ROLLBACK or finding.result is not Result.PASSED or recoveries < 2:
+        return finding
+    witnessed = session.known.witnessed
+    if witnessed is not None:
+        if previous == witnessed.identity.key:
+            return finding
+        # A verified successor contains the witnessed transaction, so it wrote its own transactions in later views.
+        if (
+            previous in session.known.also_previous
+            and witnessed.tx_id is not None
+            and tx_id.view <= witnessed.tx_id.view
+        ):
+            return finding
+    message = f"TxID {tx_id} is committed, but an earlier recovery may have lost your transaction and reused its TxID."
+    if session.expected.recovered_from is None:
+        return Finding(finding.check, Result.UNKNOWN, f"{message} Compare its receipt with one that you kept.")
+    if witnessed is None:
+        advice = "Add --known-service with the certificate of the service that committed it."
+        return Finding(finding.check, Result.UNKNOWN, f"{message} {advice}")
+    return Finding(finding.check, Result.FAILED, f"{message} This service was not recovered directly from yours.")
 
 
 def _one_successor(agent: State | None, view: ServiceView) -> Finding:

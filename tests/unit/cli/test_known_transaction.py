@@ -9,12 +9,15 @@ import pytest
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.cli.knowledge import Knowledge
-from ccf_operator.cli.member_checks import with_knowledge_checks
+from ccf_operator.cli.member_checks import with_knowledge_checks, with_opening_checks
 from ccf_operator.cli.service import Expected, ServiceFinding
+from ccf_operator.member.agent_state import Stage, State, Successor
 from ccf_operator.member.findings import CheckName
+from ccf_operator.member.records import Witnessed
 from ccf_operator.model.txid import TxID
 from members import generate_operator_member
 from unit.cli.sessions import cluster_session
+from unit.member import views
 
 pytestmark = pytest.mark.component
 
@@ -77,3 +80,38 @@ async def test_any_answer_other_than_committed_is_refused(answer):
 
 async def test_a_node_that_does_not_report_the_start_of_its_service_is_refused():
     assert (await checked("2.50", created=None)).finding is BAD
+
+
+OLD, MIDDLE = views.witnessed(), views.identity("middle")
+VERIFIED = State(OLD, (Successor(MIDDLE, frozenset({OLD.identity.key}), Stage.VERIFIED),))
+
+
+@pytest.mark.parametrize(
+    ("tx_id", "known", "during_recovery", "once_open"),
+    [
+        ("6.60", Knowledge(), DOUBT, DOUBT),
+        ("6.60", Knowledge(OLD, accepted=frozenset({CheckName.LINEAGE})), BAD, DOUBT),
+        ("6.60", Knowledge(OLD, agent=VERIFIED), BAD, DOUBT),
+        ("2.50", Knowledge(OLD, agent=VERIFIED), GOOD, GOOD),
+        ("6.60", Knowledge(Witnessed(MIDDLE)), GOOD, GOOD),
+    ],
+)
+async def test_a_service_between_two_recoveries_can_reuse_the_txid(tx_id, known, during_recovery, once_open):
+    """The middle service was recovered up to 2.50, and wrote the transactions of view 6."""
+    client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(ledger))
+    for recovered_from, expected in ((MIDDLE.key, during_recovery), (None, once_open)):
+        session = cluster_session(None, Expected(SERVICE, "b" * 64, recovered_from), client=client)
+        session = replace(session, known=replace(known, tx_id=TxID.parse(tx_id)))
+        session = await with_knowledge_checks(session, previous=MIDDLE.key, create_tx_id=TxID(8, 101), recovery_count=2)
+        assert [one.finding for one in session.checks if one.name is CheckName.NO_ROLLBACK] == [expected]
+
+
+@pytest.mark.parametrize(("agent", "expected"), [(State(OLD), BAD), (VERIFIED, GOOD)])
+async def test_the_witnessed_txid_counts_only_if_the_agent_verified_the_middle_service(monkeypatch, agent, expected):
+    async def read_view(*_):
+        return views.view(previous="middle", summary=views.summary(recovery_count=2))
+
+    session = cluster_session(None, Expected(SERVICE, "b" * 64, MIDDLE.key))
+    monkeypatch.setattr(type(session.access), "read_view", read_view)
+    session = await with_opening_checks(replace(session, known=Knowledge(OLD, agent=agent)), None)
+    assert [one.finding for one in session.checks if one.name is CheckName.NO_ROLLBACK] == [expected]

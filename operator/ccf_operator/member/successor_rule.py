@@ -11,6 +11,7 @@ A vote alone opens nothing, so the agent may abandon a successor that it only vo
 members can open that successor without this agent, so there the vote is final too.
 
 Members can also submit shares by hand. So after the agent has seen one successor open, it signs for no other.
+It follows no other either, because that service is a fork or may lack what the first one committed.
 """
 
 from __future__ import annotations
@@ -31,11 +32,13 @@ def ancestors_of(state: State, view: ServiceView) -> frozenset[str]:
 
 
 def check_may_follow(state: State, view: ServiceView) -> Finding:
-    """Check that the agent released no share to a rival of the service."""
+    """Check that the agent released no share to a rival of the service, and saw no rival open."""
     if released := _rivals(state, view, Stage.SHARE_RELEASED):
         return _failed(
             f"Your share was released to the service with key {released[0].identity.key}, which may have opened."
         )
+    if opened := state.opened - {view.summary.identity.key}:
+        return _failed(f"The agent saw that another successor is open: the service with key {min(opened)}.")
     return Finding(CheckName.ONE_SUCCESSOR, Result.PASSED, "The agent released its share to no other successor.")
 
 
@@ -46,8 +49,6 @@ def check_may_sign(state: State, view: ServiceView, answering: frozenset[str]) -
     """
     if (finding := check_may_follow(state, view)).result is not Result.PASSED:
         return finding
-    if opened := state.opened - {view.summary.identity.key}:
-        return _failed(f"The agent saw that another successor is open: the service with key {min(opened)}.")
     governance = state.witnessed.governance
     for rival in _rivals(state, view, Stage.VOTED, Stage.ABANDONED):
         voted = f"The agent voted for the service with key {rival.identity.key}"

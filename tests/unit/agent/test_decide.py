@@ -403,3 +403,12 @@ def test_an_open_successor_counts_until_the_witnessed_service_commits_or_is_repl
     assert not trust(agent.state, identity("new")).opened
     assert agent.sees(OLD, witnessed=witnessed()).state.opened
     assert not agent.sees(OLD, witnessed=witnessed(tx_id=TxID(2, 41))).state.opened
+
+
+@pytest.mark.parametrize("previous", ["old", "new"], ids=["fork", "rollback"])
+def test_the_agent_does_not_follow_a_second_open_successor(previous):
+    agent = Agent()
+    agent.sees(VOTABLE)
+    assert outcome(agent.sees(view(status="Open", governance=MINORITY), witnessed=OPENED)) == refused("Governance")
+    decision = agent.sees(view("second", previous, "Open"), witnessed=witnessed("second", tx_id=TxID(6, 55)))
+    assert (outcome(decision), decision.state.witnessed) == (refused("OneSuccessor"), witnessed())

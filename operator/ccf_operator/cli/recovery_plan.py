@@ -24,6 +24,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import Commands, Rows, marked, titled
 from ccf_operator.cli.status_text import paragraphs
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.model import names
@@ -230,6 +231,8 @@ def _without_attempt(network: Network, start: str, flags: Sequence[str]) -> Reco
     mode = _mode(network)
     if status.service.opened_at is None:
         return RecoveryPlan("The service has never been open, so there is nothing to recover.", evidence)
+    if status.reason == Reason.LEDGER_NOT_ON_VOLUME:
+        return RecoveryPlan(f"{status.message}\n{status.next_step}", evidence)
     if status.quorum.verdict is Verdict.LOST and mode == RecoveryMode.DISABLED:
         return RecoveryPlan(
             "The operator does not start a recovery automatically because spec.recovery.mode is Disabled.",
@@ -267,8 +270,10 @@ def render_start_effects(network: Network) -> RenderableType:
         if running and not lost
         else ""
     )
+    unsaved = ", ".join(record.name for record in status.nodes if record.ended is None and lacks_ledger(record))
     lines = (
         ends,
+        f"The ledgers of these nodes are destroyed, because only their pods have them: {unsaved}." if unsaved else "",
         "The operator recovers the service from its volumes. No committed transaction is lost if "
         f"{deciding_minority(count)} of the {count} nodes' ledgers are intact. Otherwise, the recovery requires your "
         "approval.",

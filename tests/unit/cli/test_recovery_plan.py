@@ -6,7 +6,8 @@ import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult, CandidateStage
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
-from ccf_operator.api.node_status import StageProgress
+from ccf_operator.api.node_status import StageProgress, WriteCheck, WriteCheckResult
+from ccf_operator.api.reasons import Reason
 from ccf_operator.cli import decisions
 from ccf_operator.cli.advice import NOBODY, advise
 from ccf_operator.cli.errors import Exit, Failure
@@ -260,3 +261,23 @@ def test_the_manifest_matches_the_one_in_the_operator_instructions() -> None:
     made["metadata"].pop("namespace")
     assert str(made).replace("'", '"') in told
     assert made["kind"] == labels.DECISION_KIND
+
+
+@pytest.mark.parametrize("mode", ["Automatic", "Disabled"])
+def test_the_plan_protects_a_ledger_that_exists_only_in_a_pod(mode, wording) -> None:
+    world = World(recovery={"mode": mode}).running()
+    *others, survivor = world.living()
+    missing = WriteCheck(result=WriteCheckResult.MISSING, at=world.now, runtime_class="kata")
+    world.status.node(survivor).write_check = missing
+    world.kill(*others)
+    world.settle()
+    network = observe(world).network
+    assert network.status.reason == Reason.LEDGER_NOT_ON_VOLUME
+    made = plan(network)
+    assert network.status.next_step in made.now
+    assert commands(made) == []
+    out = plain(80)
+    with out.capture() as captured:
+        out.print(render_start_effects(network))
+    assert survivor in captured.get()
+    assert captured.get() == wording

@@ -444,6 +444,8 @@ def test_backups(backups, schedules, expected):
         ("True", "VolumesDieWithClaims", WARNING),
         ("False", "LedgersDamaged", FAILURE),
         ("False", "NotOpenYet", SKIPPED),
+        ("False", "LedgerUnchecked", WARNING),
+        ("Unknown", "LedgerUnchecked", WARNING),
     ],
 )
 def test_the_recoverable_condition(status, reason, expected):

@@ -39,6 +39,8 @@ def judge_volumes(status: NetworkStatus, commands: NetworkCommands) -> Finding:
     """Report the operator's Recoverable condition, which covers missing volumes and damaged ledgers."""
     found = next((one for one in status.conditions if one.type == "Recoverable"), None)
     fix = f"To see what to do, run: {commands.plugin('status')}"
+    if found is not None and found.reason == "LedgerUnchecked":
+        return Finding(VOLUMES, Result.WARNING, found.message or found.reason, fix)
     if found is None or found.status not in ("True", "False") or found.reason == "NotOpenYet":
         return Finding(VOLUMES, Result.SKIPPED, "The operator has not reported whether the volumes are usable.", fix)
     if found.status == "True" and found.reason == "VolumesPresent":

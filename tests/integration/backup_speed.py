@@ -49,6 +49,7 @@ def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
     """Measure and print."""
     with tempfile.TemporaryDirectory() as scratch, serving_private_bucket(Path(scratch)) as store:
         os.environ.update(rclone_configuration(store))
+        os.environ.pop("AWS_CA_BUNDLE", None)  # rclone 1.60 fails if this is set
         place, volume, endpoint = Path(scratch), Path(scratch) / "volume", store.endpoint
         for directory in ("keys", "scratch"):
             (place / directory).mkdir()

@@ -8,7 +8,6 @@ import shutil
 import ssl
 import subprocess
 import sys
-import time
 import uuid
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
@@ -22,7 +21,6 @@ import pytest_asyncio
 import yaml
 
 from ccf_operator.kube.gateway import Gateway
-from ccf_operator.model import labels
 from integration.control_plane import ControlPlane, Program, controlled, running
 from integration.operator_member import SECRET, Grant, secret_of
 from integration.world.world import World, living
@@ -92,8 +90,7 @@ def fresh_control_plane(binaries: Path, helm: Helm, tmp_path: Path) -> Iterator[
 @contextmanager
 def _with_definitions(binaries: Path, directory: Path) -> Iterator[ControlPlane]:
     with running(binaries, directory, OPERATOR_USER) as started:
-        _must(started.kubectl("apply", "--server-side", "-f", str(REPOSITORY / "crds")))
-        _wait_served(started)
+        started.install_crds(REPOSITORY / "crds")
         yield started
 
 
@@ -228,15 +225,6 @@ def _rights_in_placeholder(helm: Helm) -> str:
         f"--set=watchNamespaces={{{_PLACEHOLDER}}}",
         "--show-only=templates/rbac.yaml",
     )
-
-
-def _wait_served(control_plane: ControlPlane) -> None:
-    """Until our kinds are served (`kubectl wait` fails on a definition that has no conditions yet)."""
-    deadline = time.monotonic() + 60
-    for plural in (labels.PLURAL, labels.DECISION_PLURAL, labels.BACKUP_PLURAL, labels.SCHEDULE_PLURAL):
-        while (asked := control_plane.kubectl("get", "--raw", f"/apis/{labels.API_VERSION}/{plural}")).returncode != 0:
-            assert time.monotonic() < deadline, asked.stderr
-            time.sleep(0.1)
 
 
 def _must(done: subprocess.CompletedProcess[str]) -> None:

@@ -117,6 +117,16 @@ class ControlPlane:
         command = [str(self.binaries / "kubectl"), f"--kubeconfig={self.kubeconfig}", *arguments]
         return subprocess.run(command, input=stdin, text=True, capture_output=True, check=False)
 
+    def install_crds(self, source: Path | str, stdin: str | None = None) -> None:
+        """Apply CRDs, and wait until kubectl can use them. `kubectl wait` fails on a CRD that has no conditions yet."""
+        applied = self.kubectl("apply", "--server-side", "-f", str(source), "--output=name", stdin=stdin)
+        assert applied.returncode == 0, applied.stderr
+        resources = ",".join(line.partition("/")[2] for line in applied.stdout.split())
+        deadline = time.monotonic() + _READY_SECONDS
+        while (listed := self.kubectl("get", resources)).returncode != 0:
+            assert time.monotonic() < deadline, listed.stderr
+            time.sleep(_POLL_SECONDS)
+
     def wait_ready(self) -> None:
         """Until the API server is ready. Raises StartError if a program has ended, or it takes too long."""
         deadline = time.monotonic() + _READY_SECONDS

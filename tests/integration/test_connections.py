@@ -106,13 +106,9 @@ def test_clients_follow_the_proxy_variables_except_for_ccf_nodes(tmp_path):
 def test_the_operator_and_the_uninstall_hook_work_with_an_old_certificate_and_a_proxy(binaries, tmp_path):
     python, files = str(image_python()), old_certificates(tmp_path, "api.test")
     with running(binaries, tmp_path / "api", "unused", f"--tls-sni-cert-key={files.certificate},{files.key}") as api:
-        for arguments in (
-            ("apply", "--server-side", "-f", str(REPOSITORY / "crds")),
-            ("wait", "--for=condition=Established", "crd", "--all"),
-            ("create", "-f", "-"),
-        ):
-            done = api.kubectl(*arguments, stdin=json.dumps(manifests.minimal()))
-            assert done.returncode == 0, done.stderr
+        api.install_crds(REPOSITORY / "crds")
+        done = api.kubectl("create", "-f", "-", stdin=json.dumps(manifests.minimal()))
+        assert done.returncode == 0, done.stderr
         url, kubeconfig = api.url.replace("127.0.0.1", HOST), tmp_path / "kubeconfig"
         settings = json.loads(api.kubeconfig.read_text())
         cluster = {"server": url, "certificate-authority": files.authority.name, "tls-server-name": "api.test"}

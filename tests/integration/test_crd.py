@@ -380,9 +380,8 @@ def test_an_existing_network_keeps_values_that_new_values_may_not_have(
         done = control_plane.kubectl(*arguments, "--namespace", namespace, stdin=json.dumps(manifest))
         assert done.returncode == 0, done.stderr
 
-    kubectl("apply", "--server-side", "-f", "-", manifest=released)
+    control_plane.install_crds("-", json.dumps(released))
     try:
-        kubectl("wait", "--for=condition=Established", f"crd/oldnetworks.{group}")
         kubectl("create", "-f", "-", manifest=network)
         kubectl("apply", "--server-side", "-f", "-", manifest=crd)
         another = json.dumps({**network, "metadata": {"name": "another"}})

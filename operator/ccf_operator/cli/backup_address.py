@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Annotated, Any
 from urllib.parse import SplitResult, urlsplit
@@ -139,8 +139,8 @@ PlatformUser = Annotated[
 
 
 @dataclass(frozen=True)
-class ListingOptions:
-    """Groups the options with which the plugin reaches a location to list it."""
+class StorageOptions:
+    """Groups the options for object storage."""
 
     endpoint: Endpoint = None
     region: Region = None
@@ -148,10 +148,16 @@ class ListingOptions:
     storage_account: StorageAccount = None
     secret: Secret = None
     service_account: ServiceAccount = None
-    credentials_from_env: FromEnvironment = False
-    cacert: CaCertificates = None
     proxy: ProxyUrl = None
     proxy_secret: ProxySecret = None
+
+
+@dataclass(frozen=True)
+class ListingOptions(StorageOptions):
+    """Groups the options with which the plugin reaches a location to list it."""
+
+    credentials_from_env: FromEnvironment = False
+    cacert: CaCertificates = None
     in_cluster: InCluster = False
     image: Image = None
     image_pull_secret: PullSecret = None
@@ -163,13 +169,13 @@ class ListingOptions:
     platform_user: PlatformUser = False
 
 
-def check_unused_options(address: str, **options: str | bool | None) -> None:
+def check_unused_options(address: str, options: StorageOptions) -> None:
     """Handle options for object storage that were given with the address of a PVC or a VolumeSnapshot.
 
     Options that earlier releases ignored cause a warning. Raises Failure for the others.
     """
     scheme = address.partition("://")[0]
-    given = [f"--{name.replace('_', '-')}" for name, value in options.items() if value]
+    given = [f"--{one.name.replace('_', '-')}" for one in fields(StorageOptions) if getattr(options, one.name)]
     if refused := [option for option in given if option not in _IGNORED_BY_EARLIER_RELEASES]:
         raise _does_not_apply(refused[0], scheme)
     for option in given:
@@ -177,18 +183,7 @@ def check_unused_options(address: str, **options: str | bool | None) -> None:
         error_console().print(warning, style="warn", soft_wrap=True)
 
 
-def location(
-    address: str,
-    endpoint: str | None,
-    secret: str | None,
-    service_account: str | None,
-    region: str | None = None,
-    *,
-    virtual_hosted: bool = False,
-    storage_account: str | None = None,
-    proxy: str | None = None,
-    proxy_secret: str | None = None,
-) -> dict[str, Any]:
+def location(address: str, options: StorageOptions) -> dict[str, Any]:
     """Convert the address of object storage or a PVC, and its options, into a location in a manifest.
 
     Raises Failure if they are invalid. The message does not repeat a password or a SAS token.
@@ -196,40 +191,39 @@ def location(
     parts = _split(address)
     prefix = {"prefix": parts.path.strip("/")} if parts.path.strip("/") else {}
     if parts.scheme == "pvc":
-        check_unused_options(
-            address,
-            endpoint=endpoint,
-            region=region,
-            secret=secret,
-            service_account=service_account,
-            virtual_hosted=virtual_hosted,
-            storage_account=storage_account,
-            proxy=proxy,
-            proxy_secret=proxy_secret,
-        )
+        check_unused_options(address, options)
         return _validated({"persistentVolumeClaim": {"claimName": parts.netloc}, **prefix})
-    if storage_account and parts.scheme != "az":
+    if options.storage_account and parts.scheme != "az":
         raise _does_not_apply("--storage-account", parts.scheme)
-    if virtual_hosted and parts.scheme != "s3":
+    if options.virtual_hosted and parts.scheme != "s3":
         raise _does_not_apply("--virtual-hosted", parts.scheme)
-    if region and parts.scheme != "s3":
+    if options.region and parts.scheme != "s3":
         raise _does_not_apply("--region", parts.scheme)
-    if bool(secret) == bool(service_account):
+    if bool(options.secret) == bool(options.service_account):
         fix = "Use --secret NAME for a Secret with the credentials, or --service-account NAME for workload identity."
         raise Failure(Exit.USAGE, "Object storage requires exactly one of --secret and --service-account.", fix)
-    endpoint = endpoint.rstrip("/") if endpoint else None
+    endpoint = options.endpoint.rstrip("/") if options.endpoint else None
     if parts.scheme == "az":
-        _check_azure(parts.netloc, endpoint, storage_account, service_account)
-    who = {"credentialsSecretRef": {"name": secret}} if secret else {"serviceAccountName": service_account}
-    style = backup_location.AddressingStyle.VIRTUAL_HOSTED.value if virtual_hosted else None
-    settings = {"endpoint": endpoint, "region": region, "addressingStyle": style, "storageAccount": storage_account}
+        _check_azure(parts.netloc, endpoint, options.storage_account, options.service_account)
+    who = (
+        {"credentialsSecretRef": {"name": options.secret}}
+        if options.secret
+        else {"serviceAccountName": options.service_account}
+    )
+    style = backup_location.AddressingStyle.VIRTUAL_HOSTED.value if options.virtual_hosted else None
+    settings = {
+        "endpoint": endpoint,
+        "region": options.region,
+        "addressingStyle": style,
+        "storageAccount": options.storage_account,
+    }
     access = {**who, **{key: value for key, value in settings.items() if value}}
     storage = {
         "s3": {"s3": {"bucket": parts.netloc, **access}},
         "az": {"azure": {"container": parts.netloc, **access}},
         "gs": {"gcs": {"bucket": parts.netloc, **access}},
     }
-    return _validated({**storage[parts.scheme], **prefix, **_proxy(proxy, proxy_secret)})
+    return _validated({**storage[parts.scheme], **prefix, **_proxy(options.proxy, options.proxy_secret)})
 
 
 def _validated(place: dict[str, Any]) -> dict[str, Any]:

@@ -86,18 +86,7 @@ def _source(address: str, options: ListingOptions) -> BackupLocation:
             endpoint = options.endpoint or os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL")
             region = options.region or os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
             options = replace(options, endpoint=endpoint, region=region)
-    found = location(
-        address,
-        options.endpoint,
-        options.secret or None,
-        options.service_account or None,
-        options.region,
-        virtual_hosted=options.virtual_hosted,
-        storage_account=options.storage_account,
-        proxy=options.proxy,
-        proxy_secret=options.proxy_secret,
-    )
-    return BackupLocation.model_validate(found)
+    return BackupLocation.model_validate(location(address, options))
 
 
 def _resources(options: ListingOptions) -> HelperResources:

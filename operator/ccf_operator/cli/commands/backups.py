@@ -15,15 +15,8 @@ from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec
 from ccf_operator.cli.backup_address import (
     ADDRESSES,
     SNAPSHOT,
-    Endpoint,
     ListingOptions,
-    ProxySecret,
-    ProxyUrl,
-    Region,
-    Secret,
-    ServiceAccount,
-    StorageAccount,
-    VirtualHosted,
+    StorageOptions,
     check_unused_options,
     location,
 )
@@ -78,14 +71,7 @@ async def backup(
     kubectl: Kubectl,
     name: NetworkName,
     to: To,
-    endpoint: Endpoint = None,
-    region: Region = None,
-    virtual_hosted: VirtualHosted = False,
-    storage_account: StorageAccount = None,
-    secret: Secret = None,
-    service_account: ServiceAccount = None,
-    proxy: ProxyUrl = None,
-    proxy_secret: ProxySecret = None,
+    options: StorageOptions,
     dry_run: DryRun = False,
     output: Output = Format.TEXT,
 ) -> None:
@@ -96,31 +82,11 @@ async def backup(
     """
     network = await load(kubectl, name)
     if to.startswith(SNAPSHOT):
-        check_unused_options(
-            to,
-            endpoint=endpoint,
-            region=region,
-            secret=secret,
-            service_account=service_account,
-            virtual_hosted=virtual_hosted,
-            storage_account=storage_account,
-            proxy=proxy,
-            proxy_secret=proxy_secret,
-        )
+        check_unused_options(to, options)
         class_name = to.removeprefix(SNAPSHOT)
         destination = {"volumeSnapshot": {"className": class_name} if class_name else {}}
     else:
-        destination = location(
-            to,
-            endpoint,
-            secret,
-            service_account,
-            region,
-            virtual_hosted=virtual_hosted,
-            storage_account=storage_account,
-            proxy=proxy,
-            proxy_secret=proxy_secret,
-        )
+        destination = location(to, options)
     manifest = {
         "apiVersion": labels.API_VERSION,
         "kind": labels.BACKUP_KIND,
@@ -215,14 +181,7 @@ async def restore(
     name: NewName,
     manifest: Manifest,
     source: From,
-    endpoint: Endpoint = None,
-    region: Region = None,
-    virtual_hosted: VirtualHosted = False,
-    storage_account: StorageAccount = None,
-    secret: Secret = None,
-    service_account: ServiceAccount = None,
-    proxy: ProxyUrl = None,
-    proxy_secret: ProxySecret = None,
+    options: StorageOptions,
     which: Which = None,
     dry_run: DryRun = False,
 ) -> None:
@@ -236,30 +195,10 @@ async def restore(
         raise Failure(Exit.USAGE, "The value of --backup is empty.", fix)
     network = _new_network(name, manifest)
     if source.startswith(SNAPSHOT):
-        check_unused_options(
-            source,
-            endpoint=endpoint,
-            region=region,
-            secret=secret,
-            service_account=service_account,
-            virtual_hosted=virtual_hosted,
-            storage_account=storage_account,
-            proxy=proxy,
-            proxy_secret=proxy_secret,
-        )
+        check_unused_options(source, options)
         place = {"volumeSnapshot": {"name": source.removeprefix(SNAPSHOT)}}
     else:
-        place = location(
-            source,
-            endpoint,
-            secret,
-            service_account,
-            region,
-            virtual_hosted=virtual_hosted,
-            storage_account=storage_account,
-            proxy=proxy,
-            proxy_secret=proxy_secret,
-        )
+        place = location(source, options)
     network["spec"]["restore"] = {"source": place, **({"backup": which} if which else {})}
     if dry_run:
         write(network, Format.YAML)

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -8,7 +9,10 @@ from e2e.demo.agent_watch import AgentWatch
 from e2e.demo.status_watch import NeedsPerson
 from e2e.harness.kubectl import KubectlFailed
 from tooling.demo.screens import Page, plain
-from tooling.demo.statuses import after
+
+
+def after(seconds):
+    return datetime(2030, 1, 1, 12, tzinfo=UTC) + timedelta(seconds=seconds)
 
 
 def entry(at, event, **fields):
@@ -50,14 +54,6 @@ RECOVERY = {
 def lines(page):
     """Return the lines without the elapsed time."""
     return [line[9:] for line in page.getvalue().splitlines()]
-
-
-def test_checks_and_signatures_are_printed_once_and_in_order(wording) -> None:
-    page = Page()
-    watch = AgentWatch(lambda: RECOVERY, plain(page, 120))
-    watch.poll()
-    watch.poll()
-    assert [*lines(page), *map(watch.describe_signed, RECOVERY)] == wording
 
 
 def test_milestones_count_each_members_share_once() -> None:

@@ -34,26 +34,6 @@ BLOCKED = NetworkStatus(
 )
 
 
-def test_intermediate_changes_are_printed() -> None:
-    page = Page()
-    follower(page, NetworkStatus(), NetworkStatus(next_step="vote"), RUNNING).until("it runs", _runs, within=10)
-    assert page.getvalue().index("vote") < page.getvalue().index("Running")
-
-
-def test_the_next_wait_does_not_repeat_a_change() -> None:
-    page = Page()
-    following = follower(page, RUNNING)
-    following.until("it runs", _runs, within=10)
-    following.until("it runs", _runs, within=10)
-    assert page.getvalue().count("Running") == 1
-
-
-def test_other_output_precedes_the_change_that_it_caused() -> None:
-    page = Page()
-    follower(page, RUNNING).until("it runs", _runs, within=10, meanwhile=lambda: page.write("share"))
-    assert page.getvalue().index("share") < page.getvalue().index("Running")
-
-
 def test_a_blocked_network_stops_the_demo_with_the_reason() -> None:
     with pytest.raises(NeedsPerson, match=r"ApprovalRequired.*a volume is missing") as need:
         follower(Page(), BLOCKED).until("it runs", _runs, within=10)

@@ -160,6 +160,10 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(storage={"retention": "KeepLineages", "accessMode": "ReadWriteOncePod"}),
         message_of(".spec.storage"),
     ),
+    "an RPO that no recovery can meet": (
+        minimal(recovery={"standingApproval": {"outOfService": {"rpo": "29s"}}}),
+        message_of(".spec.recovery.standingApproval.outOfService"),
+    ),
     "messages without pause": (minimal(consensus={"messageTimeout": "0s"}), message_of(".spec.consensus")),
     "a soft limit above CCF's hard one": (
         minimal(clientInterface={"maxOpenSessionsSoft": 2000}),

@@ -483,11 +483,45 @@ spec:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
                   trustMachineDisks:
-                    description: If true, the operator assumes that everything a CCF node wrote reached its volume, even if
-                      the Kubernetes node crashed. CCF does not sync its ledger to disk, so enable this only if your storage
-                      keeps all writes after a power failure. It does not apply to nodes that ran with `spec.confidential`.
+                    description: 'If true, the operator assumes that everything a CCF node wrote reached its volume, even
+                      if the Kubernetes node crashed. This is unsafe on ordinary disks, including cloud disks, because a power
+                      failure loses writes that were still in memory. Use `spec.storage.durability: Synchronous` or `standingApproval`
+                      instead. It does not apply to nodes that ran with `spec.confidential`.'
                     type: boolean
                     default: false
+                  standingApproval:
+                    description: Cases in which a recovery continues without an administrator, although data loss cannot be
+                      ruled out. It does not apply in Manual mode, to restores and adoptions, or if a volume is pinned or
+                      excluded. Changing it replaces no node.
+                    type: object
+                    properties:
+                      allVolumesVerified:
+                        description: If true, the recovery continues if every volume was read and its ledger is intact. You
+                          accept the loss of writes that had not reached any disk when the nodes failed.
+                        type: boolean
+                        default: false
+                      outOfService:
+                        description: If set, the recovery continues without the volumes of Kubernetes nodes that have the
+                          taint `node.kubernetes.io/out-of-service`, if the possible loss is within `rpo`. A deleted Node
+                          does not count.
+                        type: object
+                        properties:
+                          rpo:
+                            description: 'Recovery point objective: the longest period whose transactions you accept losing.
+                              The period starts when the operator last confirmed the service''s latest commit, and ends when
+                              all of its nodes are known to have terminated. It therefore includes the time until the taint
+                              is added. The minimum is 30s.'
+                            type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
+                              message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
+                        required:
+                        - rpo
+                        x-kubernetes-validations:
+                        - rule: duration(self.rpo) >= duration('30s')
+                          message: 'rpo must be at least 30s. It must be longer than the time that it takes to detect a failed
+                            Kubernetes node and add the out-of-service taint. For example, set rpo: 10m.'
                   allowUnverifiedVolumes:
                     description: If true, the opening of a service and a rollout continue even if the operator has not found
                       the ledger of a node with a RuntimeClass on its volume. You can then lose the ledger.

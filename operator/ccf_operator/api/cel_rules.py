@@ -375,6 +375,13 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "ReadWriteOncePod. Set retention: KeepAll, or enable scrubbing.",
         ),
     ),
+    ".spec.recovery.standingApproval.outOfService": (
+        Rule(
+            "duration(self.rpo) >= duration('30s')",
+            "rpo must be at least 30s. It must be longer than the time that it takes to detect a failed Kubernetes "
+            "node and add the out-of-service taint. For example, set rpo: 10m.",
+        ),
+    ),
     ".spec.pods": (
         Rule(
             "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "

@@ -219,6 +219,31 @@ class SnapshotBefore(ApiModel):
     )
 
 
+class OutOfServiceApproval(ApiModel):
+    """The limit on the data that a recovery can lose with the volumes of Kubernetes nodes that are out of service."""
+
+    rpo: Duration = Field(
+        description="Recovery point objective: the longest period whose transactions you accept losing. The period "
+        "starts when the operator last confirmed the service's latest commit, and ends when all of its nodes are "
+        "known to have terminated. It therefore includes the time until the taint is added. The minimum is 30s."
+    )
+
+
+class StandingApproval(ApiModel):
+    """The cases in which you approve a recovery in advance. In each, no transaction may be known to be missing."""
+
+    all_volumes_verified: bool = Field(
+        default=False,
+        description="If true, the recovery continues if every volume was read and its ledger is intact. You accept "
+        "the loss of writes that had not reached any disk when the nodes failed.",
+    )
+    out_of_service: OutOfServiceApproval | None = Field(
+        default=None,
+        description="If set, the recovery continues without the volumes of Kubernetes nodes that have the taint "
+        "`node.kubernetes.io/out-of-service`, if the possible loss is within `rpo`. A deleted Node does not count.",
+    )
+
+
 class Recovery(ApiModel):
     """Settings of disaster recovery, which runs when a majority of the nodes is permanently lost."""
 
@@ -256,8 +281,15 @@ class Recovery(ApiModel):
     trust_machine_disks: bool = Field(
         default=False,
         description="If true, the operator assumes that everything a CCF node wrote reached its volume, even if the "
-        "Kubernetes node crashed. CCF does not sync its ledger to disk, so enable this only if your storage keeps all "
-        "writes after a power failure. It does not apply to nodes that ran with `spec.confidential`.",
+        "Kubernetes node crashed. This is unsafe on ordinary disks, including cloud disks, because a power failure "
+        "loses writes that were still in memory. Use `spec.storage.durability: Synchronous` or `standingApproval` "
+        "instead. It does not apply to nodes that ran with `spec.confidential`.",
+    )
+    standing_approval: StandingApproval | None = Field(
+        default=None,
+        description="Cases in which a recovery continues without an administrator, although data loss cannot be ruled "
+        "out. It does not apply in Manual mode, to restores and adoptions, or if a volume is pinned or excluded. "
+        "Changing it replaces no node.",
     )
     allow_unverified_volumes: bool = Field(
         default=False,

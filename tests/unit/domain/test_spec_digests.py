@@ -84,6 +84,7 @@ def test_what_pods_are_not_made_of_makes_none(fields: dict[str, Any]) -> None:
         ({"snapshots": {"keep": 9}}, False),
         ({"storage": {"size": "99Gi"}}, False),
         ({"recovery": {"mode": "Manual"}}, False),
+        ({"recovery": {"standingApproval": {"allVolumesVerified": True, "outOfService": {"rpo": "5m"}}}}, False),
         ({"rollout": {"paused": True}}, False),
         ({"networkPolicy": {"clients": []}}, False),
     ],

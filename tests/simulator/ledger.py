@@ -33,8 +33,11 @@ class LedgerDirectory:
     """The main directory, written and read, and read-only ones.
 
     Opening does what a node does at its start (CCF facts §4.2): it may rename and cut files of the main directory, and
-    creates it if absent. Blocking file IO. Nothing is ever fsynced; entries reach the file at the next signature at the
-    latest. Every method raises LedgerError where a CCF node would abort.
+    creates it if absent. Every method raises LedgerError where a CCF node would abort.
+
+    File IO blocks, so a signature is in the file before the node sends or acknowledges it. From 7.0.15, a single CCF
+    node can report a commit before it writes it, which is not simulated. The open chunk is never synced.
+    `sync_committed` syncs a closed chunk when it commits.
     """
 
     def __init__(
@@ -44,11 +47,13 @@ class LedgerDirectory:
         *,
         chunk_size: int = 5 * MEGABYTE,
         file_mode: int = files.ANYBODY,
+        sync_committed: bool = False,
     ) -> None:
         self._directory = directory
         self._read_only = tuple(read_only)
         self._chunk_size = chunk_size
         self._file_mode = file_mode
+        self._sync_committed = sync_committed
         self._files: list[LedgerFile] = []  # not yet committed, or of a recovery; the last one is written
         self._read_cache: list[LedgerFile] = []
         self._last = 0
@@ -139,7 +144,7 @@ class LedgerDirectory:
         done = [
             file
             for place, file in enumerate(self._files[begin : end + 1], begin)
-            if file.commit(seqno if place == end else file.last)
+            if file.commit(seqno if place == end else file.last, sync=self._sync_committed)
         ]
         self._drop(done)
         self._committed = seqno

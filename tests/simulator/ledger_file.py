@@ -200,21 +200,25 @@ class LedgerFile:
         self._stream.truncate(self._end)
 
     def finish(self) -> None:
-        """Write the position table: nothing is appended to this chunk any more."""
+        """Close the chunk in CCF's order: truncate after the entries, write the position table, then the header."""
         if self.complete:
             return
+        self._cut(self.last)
         self._stream.seek(self._end)
         self._stream.write(b"".join(position.to_bytes(_POSITION_SIZE, "little") for position in self._positions))
+        self._stream.flush()
         self._stream.seek(0)
         self._stream.write(self._end.to_bytes(CHUNK_HEADER_SIZE, "little"))
         self._stream.flush()
         self.complete = True
 
-    def commit(self, seqno: int) -> bool:
+    def commit(self, seqno: int, *, sync: bool = False) -> bool:
         """Take the committed name if complete and ending at `seqno`; True if done with (not so while in recovery)."""
         if not self.complete or self.committed or seqno != self.last:
             return False
         self._stream.flush()
+        if sync:
+            os.fsync(self._stream.fileno())
         suffix = COMMITTED + (RECOVERY if self.recovery else "")
         self._rename(f"ledger_{self.start}-{self.last}{suffix}")
         self.committed = True

@@ -181,7 +181,11 @@ class SimulatedNode:
         if isinstance(command, StartCommand):
             self._require_empty_ledgers()
         ledger = LedgerDirectory(
-            config.ledger_directory, config.read_only_ledgers, chunk_size=config.chunk_size, file_mode=config.file_mode
+            config.ledger_directory,
+            config.read_only_ledgers,
+            chunk_size=config.chunk_size,
+            file_mode=config.file_mode,
+            sync_committed=config.build.has(Behaviour.COMMITTED_CHUNKS_ARE_SYNCED),
         )
         config.snapshots_directory.mkdir(exist_ok=True)
         self.encryption_key = await asyncio.to_thread(EncryptionKey)

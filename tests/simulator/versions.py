@@ -88,6 +88,11 @@ class Behaviour(enum.Enum):
         "`Start` ends if a read-only ledger directory holds anything", "#7355", since="7.0.0-dev6"
     )
     FILES_FOR_THE_OWNER_ALONE = _row("ledger, snapshots, PID and certificates have mode 0600", "#7916", since="7.0.5")
+    COMMITTED_CHUNKS_ARE_SYNCED = _row(
+        "a ledger file is synced before it gets the suffix `.committed`",
+        "src/host/ledger.h of 7.0.17; earlier releases were not read",
+        since="7.0.17",
+    )
     TRANSACTIONS_FIT_MESSAGES = _row(
         "`ledger.max_transaction_size` must be at least 2048 bytes below `memory.max_msg_size`",
         "#7992; src/host/run.cpp",

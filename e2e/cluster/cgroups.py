@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -92,6 +93,13 @@ def processes_with(pid: int) -> list[int]:
         if controllers == ("" if _unified() else "pids"):
             return [int(one) for one in (_tracking_root() / path.lstrip("/") / "cgroup.procs").read_text().split()]
     raise ClusterError(f"process {pid} is in no control group")
+
+
+def stop_all(groups: Sequence[str]) -> None:
+    """Send SIGSTOP to every process in the groups and below. It lists them all first, so that they stop together."""
+    for pid in [pid for group in groups for pid in processes(group)]:
+        with suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGSTOP)
 
 
 def kill_all(group: str, *, first: tuple[int, ...] = ()) -> None:

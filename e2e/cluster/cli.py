@@ -12,6 +12,7 @@ from pathlib import Path
 from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, volumes
 from e2e.cluster.api import administrator
 from e2e.cluster.binaries import ensure_binaries
+from e2e.cluster.layout import EXT4_STORAGE_CLASS
 from e2e.cluster.say import ClusterError, say
 
 _TOOLS = ("kubectl", "helm")
@@ -89,14 +90,15 @@ def _image(parsed: argparse.Namespace) -> None:
 
 
 def _machine(parsed: argparse.Namespace) -> None:
+    chosen = faults.machines_named(parsed.machine)
+    names = ", ".join(one.name for one in chosen)
     with lifecycle.one_at_a_time():
-        for one in faults.machines_named(parsed.machine):
-            if parsed.action == "kill":
-                machine.power_off(one)
-                say(f"{one.name} is lost")
-            else:
-                lifecycle.start_machine(one)
-                say(f"{one.name} is back")
+        if parsed.action == "kill":
+            machine.power_off(*chosen)
+            say(f"powered off: {names}")
+        else:
+            lifecycle.start_machines(chosen)
+            say(f"ready again: {names}")
 
 
 def _etcd(parsed: argparse.Namespace) -> None:
@@ -130,6 +132,10 @@ def _volume(parsed: argparse.Namespace) -> None:
             with lifecycle.one_at_a_time():
                 csi.start(api, programs)
             print(csi.CLASS)
+        case "ext4":
+            with lifecycle.one_at_a_time():
+                volumes.offer_ext4(api)
+            print(EXT4_STORAGE_CLASS)
         case "small":
             print("\n".join(volumes.offer_small(api, parsed.size)))
         case "resize":
@@ -177,7 +183,7 @@ def _parser() -> argparse.ArgumentParser:
 
     one_machine = commands.add_parser("machine", help="lose a machine, or get it back with its volumes")
     one_machine.add_argument("action", choices=("kill", "start"))
-    one_machine.add_argument("machine", help="a number, a name or `all`")
+    one_machine.add_argument("machine", help="numbers or names, separated by commas, or `all`")
 
     kubelet = commands.add_parser("kubelet", help="start kubelets anew while all containers go on")
     kubelet.add_argument("action", choices=("restart",))
@@ -231,6 +237,7 @@ def _add_volume(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True)
     actions.add_parser("recycle", help="empty the volumes whose claims are gone, and offer them again")
     actions.add_parser("csi", help="offer volumes that have snapshots; prints the name of both of their classes")
+    actions.add_parser("ext4", help="offer volumes that lose unsynced writes in a power cut; prints their class")
     small = actions.add_parser("small", help="offer volumes of a few MB, in the StorageClass `small`")
     small.add_argument("--size", required=True, metavar="SIZE", help="e.g. 4m")
     for action, help_text in (

@@ -22,6 +22,7 @@ _PACKAGE_OF = {
     "ip": "iproute2",
     "nsenter": "util-linux",
     "mount": "mount",
+    "mkfs.ext4": "e2fsprogs",
     str(CNI_PROGRAMS / "bridge"): "containernetworking-plugins",
 }
 

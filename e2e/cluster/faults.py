@@ -15,15 +15,16 @@ from e2e.cluster.say import ClusterError
 _FOR_ALL_PROCESSES = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCONT}
 
 
-def machines_named(word: str) -> list[Machine]:
-    """`all`, a number or a name such as `machine-2`."""
+def machines_named(words: str) -> list[Machine]:
+    """Return the Kubernetes nodes for `all`, or for numbers or names such as `machine-2`, separated by commas."""
     known = machines()
-    if word == "all":
+    if words == "all":
         return known
-    found = [machine for machine in known if word in (str(machine.number), machine.name)]
-    if not found:
-        raise ClusterError(f"there is no machine {word}: say all, a number up to {len(known)}, or a name")
-    return found
+    by_word = {word: machine for machine in known for word in (str(machine.number), machine.name)}
+    for word in words.split(","):
+        if word not in by_word:
+            raise ClusterError(f"there is no machine {word}: say all, a number up to {len(known)}, or a name")
+    return list(dict.fromkeys(by_word[word] for word in words.split(",")))
 
 
 def addresses(api: Api, namespace: str, pods: str) -> list[str]:

@@ -6,7 +6,7 @@ import fcntl
 import os
 import shutil
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -70,12 +70,16 @@ def down() -> None:
     say("the cluster is gone")
 
 
-def start_machine(one: Machine) -> None:
-    """Power on: the machine comes back with its volumes and images."""
-    binaries = ensure_binaries()
-    _power_on(one, binaries)
-    api = administrator()
-    wait_until(lambda: _is_ready(api, one), f"readiness of {one.name}", 60)
+def start_machines(chosen: Sequence[Machine]) -> None:
+    """Boot these Kubernetes nodes concurrently, with their volumes and images, and wait until they are ready."""
+    binaries, api = ensure_binaries(), administrator()
+
+    def start(one: Machine) -> None:
+        _power_on(one, binaries)
+        wait_until(lambda: _is_ready(api, one), f"readiness of {one.name}", 60)
+
+    with ThreadPoolExecutor(len(chosen)) as pool:
+        list(pool.map(start, chosen))
 
 
 def restart_kubelet(one: Machine) -> None:
@@ -191,6 +195,7 @@ def _power_on(one: Machine, binaries: Path) -> None:
 def _boot(one: Machine, binaries: Path) -> None:
     machine.power_on(one)
     containers.wait_for_containerd(one, machine.containerd(one))
+    machine.mount_disks(one)
     pause = one.directory / "pause.tar"
     archive.write_program_image(pause, machine.PAUSE_IMAGE, binaries / "pause")
     containers.load_image(one, pause, machine.PAUSE_IMAGE, binaries.name)
@@ -242,8 +247,7 @@ def _is_ready(api: Api, one: Machine) -> bool:
 
 def _remove() -> None:
     _refuse_foreign_state()
-    for one in machines():
-        machine.power_off(one)
+    machine.power_off(*machines())
     for daemon in reversed(control_plane.DAEMONS):
         daemon.stop(signal.SIGKILL)
     cgroups.kill_all(CGROUP)

@@ -10,15 +10,18 @@ from pathlib import Path
 from e2e.cluster import cgroups, debian, network, pki
 from e2e.cluster.commands import attempt, inside, run
 from e2e.cluster.daemons import Daemon
+from e2e.cluster.disks import Disk, wait_until_detached
 from e2e.cluster.files import put
 from e2e.cluster.layout import (
     CLUSTER_DOMAIN,
     DNS_SERVICE_ADDRESS,
+    EXT4_VOLUMES_PER_MACHINE,
     KUBELET_PORT,
     VOLUME_OWNER,
     VOLUMES_PER_MACHINE,
     Machine,
 )
+from e2e.cluster.say import ClusterError
 
 PAUSE_IMAGE = "docker.io/local/pause:1"
 
@@ -82,10 +85,24 @@ def stop_kubelet(machine: Machine) -> None:
     kubelet(machine).stop()
 
 
-def power_off(machine: Machine) -> None:
-    """Lose the machine in an instant: nothing it runs ends in order, nothing it would still send arrives."""
+def power_off(*machines: Machine) -> None:
+    """Cut the power of these Kubernetes nodes at the same moment.
+
+    Their processes are stopped first, so that none of them can react to the steps that follow.
+    """
+    cgroups.stop_all([machine.cgroup for machine in machines])
     if network.exists():
-        network.lose(machine)
+        network.lose(machines)
+    for machine in machines:
+        if (process := containerd(machine).pid) is not None:
+            for disk in _created_disks(machine):
+                disk.cut_power(process)
+    for machine in machines:
+        _end_processes(machine)
+    wait_until_detached([disk for machine in machines for disk in _created_disks(machine)])
+
+
+def _end_processes(machine: Machine) -> None:
     daemons = (kubelet(machine), containerd(machine))
     cgroups.kill_all(machine.cgroup, first=tuple(pid for daemon in daemons if (pid := daemon.pid) is not None))
     cgroups.remove(machine.cgroup)
@@ -96,6 +113,24 @@ def power_off(machine: Machine) -> None:
             shutil.rmtree(path)
         else:
             path.unlink(missing_ok=True)
+
+
+def disks(machine: Machine) -> list[Disk]:
+    """Return the disks of the StorageClass `ext4`. They are created on first use."""
+    return [Disk(machine.directory / "ext4" / f"{number:02d}") for number in range(1, EXT4_VOLUMES_PER_MACHINE + 1)]
+
+
+def mount_disks(machine: Machine) -> None:
+    """Mount the disks that were created. The node's containerd must be running."""
+    process = containerd(machine).pid
+    if process is None:
+        raise ClusterError(f"{machine.name} is not running")
+    for disk in _created_disks(machine):
+        disk.mount(process)
+
+
+def _created_disks(machine: Machine) -> list[Disk]:
+    return [disk for disk in disks(machine) if disk.image.exists()]
 
 
 def mount_memory(machine: Machine, path: Path, size: str) -> None:

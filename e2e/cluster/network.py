@@ -131,9 +131,9 @@ def restore_api(machine: Machine) -> None:
         _end_connections(machine)
 
 
-def lose(machine: Machine) -> None:
-    """Nothing the machine sends arrives any more, and nothing sent to it."""
-    lost = f"{machine.pod_range}, {machine.address}, {machine.api_address}"
+def lose(machines: Iterable[Machine]) -> None:
+    """Drop every packet from and to these Kubernetes nodes and their pods."""
+    lost = ", ".join(f"{machine.pod_range}, {machine.address}, {machine.api_address}" for machine in machines)
     _nft(f"add element inet {_TABLE} lost {{ {lost} }}")
 
 

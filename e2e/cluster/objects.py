@@ -8,6 +8,7 @@ from e2e.cluster.api import Api, Object
 from e2e.cluster.layout import (
     DNS_ADDRESS,
     DNS_SERVICE_ADDRESS,
+    EXT4_STORAGE_CLASS,
     SMALL_STORAGE_CLASS,
     STORAGE_CLASS,
     VOLUME_SIZE,
@@ -27,6 +28,7 @@ def create_all(api: Api) -> None:
         ("/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices", _dns_endpoints()),
         ("/apis/storage.k8s.io/v1/storageclasses", _storage_class(STORAGE_CLASS, default=True)),
         ("/apis/storage.k8s.io/v1/storageclasses", _storage_class(SMALL_STORAGE_CLASS, default=False)),
+        ("/apis/storage.k8s.io/v1/storageclasses", _storage_class(EXT4_STORAGE_CLASS, default=False)),
     ):
         api.ensure(path, body)
     for machine in machines():

@@ -9,7 +9,8 @@ from pathlib import Path
 
 from e2e.cluster import machine, objects
 from e2e.cluster.api import Api, Object
-from e2e.cluster.layout import SMALL_STORAGE_CLASS, SMALL_VOLUMES_PER_MACHINE, Machine, machines
+from e2e.cluster.commands import run
+from e2e.cluster.layout import EXT4_STORAGE_CLASS, SMALL_STORAGE_CLASS, SMALL_VOLUMES_PER_MACHINE, Machine, machines
 from e2e.cluster.say import ClusterError
 
 _FILLER = "not-of-this-network"
@@ -20,18 +21,24 @@ def recycle(api: Api) -> list[str]:
     """Empty the volumes whose claim is gone and offer them again. Their names."""
     freed = []
     for volume in api.get(_VOLUMES)["items"]:
-        if "local" not in volume["spec"]:
+        if "local" not in volume["spec"] or not _is_reachable(volume):
             continue
         name, phase = volume["metadata"]["name"], volume["status"].get("phase")
         if phase in ("Released", "Failed"):
-            _empty(_directory(volume))
+            _erase(volume)
             api.merge(f"{_VOLUMES}/{name}", {"spec": {"claimRef": None, "persistentVolumeReclaimPolicy": "Retain"}})
             freed.append(name)
         elif phase == "Available" and any(_directory(volume).iterdir()) and _is_free(api, name):
             # Its claim was made after the moment that the API server was put back to.
-            _empty(_directory(volume))
+            _erase(volume)
             freed.append(name)
     return freed
+
+
+def _erase(volume: Object) -> None:
+    _empty(_directory(volume))
+    if volume["spec"].get("storageClassName") == EXT4_STORAGE_CLASS:
+        run(["sync", "--file-system", _directory(volume)])  # Otherwise, a power cut would restore the files.
 
 
 def _is_free(api: Api, name: str) -> bool:
@@ -79,6 +86,17 @@ def offer_small(api: Api, size: str) -> list[str]:
                 api.ensure(_VOLUMES, objects.persistent_volume(name, one, path, SMALL_STORAGE_CLASS))
                 offered.append(name)
     return offered
+
+
+def offer_ext4(api: Api) -> None:
+    """Offer volumes that lose their unsynced writes in a power cut, on every Kubernetes node that is running."""
+    for one in filter(machine.is_running, machines()):
+        for disk in machine.disks(one):
+            disk.create()
+        machine.mount_disks(one)
+        for disk in machine.disks(one):
+            name = f"{one.name}-ext4-{disk.mount_point.name}"
+            api.ensure(_VOLUMES, objects.persistent_volume(name, one, disk.mount_point, EXT4_STORAGE_CLASS))
 
 
 def resize(api: Api, namespace: str, claim: str, size: str) -> None:
@@ -143,9 +161,17 @@ def truncate(file: Path, size: int) -> None:
         stream.truncate(target)
 
 
+def _is_mounted_by_its_machine(volume: Object) -> bool:
+    return volume["spec"].get("storageClassName") in (SMALL_STORAGE_CLASS, EXT4_STORAGE_CLASS)
+
+
+def _is_reachable(volume: Object) -> bool:
+    return not _is_mounted_by_its_machine(volume) or machine.is_running(_machine_of(volume))
+
+
 def _directory(volume: Object) -> Path:
     path = Path(volume["spec"]["local"]["path"])
-    if volume["spec"].get("storageClassName") == SMALL_STORAGE_CLASS:
+    if _is_mounted_by_its_machine(volume):
         return machine.seen_from_here(_machine_of(volume), path)
     return path
 

@@ -65,11 +65,11 @@ class Faults(Protocol):
     def restore_api(self) -> None:
         """Let all kubelets reach the API server again."""
 
-    def power_off(self, machine: str) -> None:
-        """Lose a machine, or `all`, with everything that runs on it, in an instant."""
+    def power_off(self, *machines: str) -> None:
+        """Cut the power of these Kubernetes nodes, or of `all`, at the same moment."""
 
-    def power_on(self, machine: str) -> None:
-        """Boot a machine, or `all`, with the volumes it had."""
+    def power_on(self, *machines: str) -> None:
+        """Boot these Kubernetes nodes, or `all`, with the volumes that they had."""
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         """A person's word that a machine is off and stays off: nothing of it runs."""
@@ -88,6 +88,9 @@ class Faults(Protocol):
 
     def small_volumes(self, size: str) -> str:
         """Offer volumes of a size such as `4m` on each machine; the StorageClass of theirs."""
+
+    def ext4_volumes(self) -> str:
+        """Offer volumes that lose their unsynced writes in a power cut, and return their StorageClass."""
 
     def csi_classes(self) -> tuple[str, str]:
         """Offer volumes that have snapshots; their StorageClass, and the VolumeSnapshotClass."""
@@ -167,15 +170,15 @@ class OwnCluster(Company):
         _cluster("api", "restore")
         self._cut = False
 
-    def power_off(self, machine: str) -> None:
+    def power_off(self, *machines: str) -> None:
         self.disturb("a machine that is off")
-        self._off.add(machine)
-        _cluster("machine", "kill", machine)
+        self._off.update(machines)
+        _cluster("machine", "kill", ",".join(machines))
 
-    def power_on(self, machine: str) -> None:
-        _cluster("machine", "start", machine)
-        self._off.discard(machine)
-        if machine in self._out_of_service:
+    def power_on(self, *machines: str) -> None:
+        _cluster("machine", "start", ",".join(machines))
+        self._off.difference_update(machines)
+        for machine in self._out_of_service.keys() & machines:
             self._out_of_service.pop(machine).run("taint", "node", machine, f"{OUT_OF_SERVICE}-")
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
@@ -208,6 +211,9 @@ class OwnCluster(Company):
         self.disturb("an offer of small volumes")  # another size for all of them
         _cluster("volume", "small", "--size", size)
         return "small"
+
+    def ext4_volumes(self) -> str:
+        return _cluster("volume", "ext4").strip()
 
     def csi_classes(self) -> tuple[str, str]:
         name = _cluster("volume", "csi").strip()
@@ -292,10 +298,10 @@ class OtherCluster(Company):
     def restore_api(self) -> None:
         pass
 
-    def power_off(self, machine: str) -> None:
+    def power_off(self, *machines: str) -> None:
         pytest.skip("machines cannot be powered off on this cluster")
 
-    def power_on(self, machine: str) -> None:
+    def power_on(self, *machines: str) -> None:
         pass
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
@@ -324,6 +330,9 @@ class OtherCluster(Company):
 
     def drain(self, kubectl: Kubectl, claim: str) -> None:
         pytest.skip("there are no small volumes on this cluster")
+
+    def ext4_volumes(self) -> str:
+        pytest.skip("volumes cannot lose their unsynced writes on this cluster")
 
     def csi_classes(self) -> tuple[str, str]:
         if not {"STORAGE_CLASS", "SNAPSHOT_CLASS"} <= os.environ.keys():

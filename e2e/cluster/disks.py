@@ -1,0 +1,89 @@
+"""Volumes that lose their unsynced writes in a power cut: each is an ext4 file system on a loop device.
+
+All Kubernetes nodes share one kernel, so killing their processes leaves the page cache intact. Shutting a file system
+down without flushing its journal discards everything that has not reached the device, as a power cut does.
+
+A disk is mounted only in the mount namespace of its Kubernetes node. The kernel therefore unmounts it and frees its
+loop device when the last process of that node exits.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import struct
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from e2e.cluster.api import wait_until
+from e2e.cluster.commands import attempt, run
+from e2e.cluster.layout import VOLUME_OWNER
+
+_SIZE = "4G"
+"""The image is a sparse file, so it occupies only what was written."""
+_EXT4_IOC_SHUTDOWN = 0x8004587D
+_EXT4_GOING_FLAGS_NOLOGFLUSH = 2
+
+
+@dataclass(frozen=True)
+class Disk:
+    """A file system image and its mount point. `process` is the ID of any process in the mount namespace."""
+
+    mount_point: Path
+
+    @property
+    def image(self) -> Path:
+        return self.mount_point.with_suffix(".img")
+
+    def create(self) -> None:
+        """Create an empty file system, unless the image exists."""
+        if self.image.exists():
+            return
+        attempt(["modprobe", "-q", "loop"])
+        self.mount_point.mkdir(parents=True, exist_ok=True)
+        unfinished = self.image.with_suffix(".new")
+        options = f"root_owner={VOLUME_OWNER}:{VOLUME_OWNER},lazy_journal_init=1"
+        run(["mkfs.ext4", "-q", "-F", "-E", options, unfinished, _SIZE])
+        unfinished.rename(self.image)
+
+    def mount(self, process: int) -> None:
+        """Mount the file system, unless it is mounted. After a power cut, this replays its journal."""
+        if not self._is_mounted(process):
+            run(["nsenter", f"--mount=/proc/{process}/ns/mnt", "mount", "-o", "loop", self.image, self.mount_point])
+
+    def cut_power(self, process: int) -> None:
+        """Discard all unsynced writes, and fail every later one. Does nothing if the disk is not mounted."""
+        if not self._is_mounted(process):
+            return
+        root = os.open(self.root(process), os.O_RDONLY)
+        try:
+            fcntl.ioctl(root, _EXT4_IOC_SHUTDOWN, struct.pack("I", _EXT4_GOING_FLAGS_NOLOGFLUSH))
+        finally:
+            os.close(root)
+
+    def root(self, process: int) -> Path:
+        """Return the path of the mounted file system for processes outside the mount namespace."""
+        return Path(f"/proc/{process}/root") / self.mount_point.relative_to("/")
+
+    def _is_mounted(self, process: int) -> bool:
+        """Compare the device with this image's loop device, so that no other file system is ever shut down."""
+        return _loop_devices().get(self.image.resolve()) == self.root(process).stat().st_dev
+
+
+def wait_until_detached(disks: Sequence[Disk]) -> None:
+    """Wait until the kernel has freed the loop devices. Before that, a mount would reuse the stopped file system."""
+    images = {disk.image.resolve() for disk in disks}
+    wait_until(lambda: not images & _loop_devices().keys(), "the release of the volumes' loop devices", 30)
+
+
+def _loop_devices() -> dict[Path, int]:
+    """Return the number of each attached loop device, by the path of its image."""
+    found = {}
+    for device in Path("/sys/block").glob("loop*"):
+        with suppress(OSError):  # The device is not attached.
+            major, minor = (device / "dev").read_text().split(":")
+            image = Path((device / "loop" / "backing_file").read_text().strip())
+            found[image] = os.makedev(int(major), int(minor))
+    return found

@@ -18,7 +18,6 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.render.node_spec import Platform
 from e2e.bench import by_operator, by_script, timeline
-from e2e.bench.by_agents import running_agents
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.footprint import footprints
 from e2e.bench.milestones import Cast, shown
@@ -29,6 +28,7 @@ from e2e.harness.agents import Agent
 from e2e.harness.environment import Environment, NotReady, prepare
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network
+from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import NeverHappened, eventually
 
 PROGRAM = "python -m e2e.bench"

@@ -7,10 +7,10 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from e2e.bench.by_agents import wait_until_witnessed
 from e2e.bench.result import Footprint, Load
 from e2e.harness.agents import Agent
 from e2e.harness.network import Network
+from e2e.harness.running_agents import wait_until_witnessed
 
 SECONDS = 20.0
 """The length of each measurement. It is a multiple of the default poll interval."""

@@ -62,8 +62,8 @@ class Faults(Protocol):
     def cut_api(self, machine: str = "all") -> None:
         """Cut kubelets off from the API server while their pods go on."""
 
-    def restore_api(self) -> None:
-        """Let all kubelets reach the API server again."""
+    def restore_api(self, machine: str = "all") -> None:
+        """Let kubelets reach the API server again."""
 
     def power_off(self, *machines: str) -> None:
         """Cut the power of these Kubernetes nodes, or of `all`, at the same moment."""
@@ -166,9 +166,9 @@ class OwnCluster(Company):
         self._cut = True
         _cluster("api", "cut", machine)
 
-    def restore_api(self) -> None:
-        _cluster("api", "restore")
-        self._cut = False
+    def restore_api(self, machine: str = "all") -> None:
+        _cluster("api", "restore", machine)
+        self._cut = self._cut and machine != "all"
 
     def power_off(self, *machines: str) -> None:
         self.disturb("a machine that is off")
@@ -295,7 +295,7 @@ class OtherCluster(Company):
     def cut_api(self, machine: str = "all") -> None:
         pytest.skip("kubelets cannot be cut off from the API server on this cluster")
 
-    def restore_api(self) -> None:
+    def restore_api(self, machine: str = "all") -> None:
         pass
 
     def power_off(self, *machines: str) -> None:

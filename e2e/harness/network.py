@@ -7,6 +7,7 @@ import json
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
 
 from ccf_operator.api.compatibility import with_surpassed_results
@@ -420,6 +421,11 @@ class Network:
     def _runs(self, status: dict[str, Any], recoveries: int) -> bool:
         ready = status.get("readyNodes") == f"{self.nodes}/{self.nodes}"
         return status.get("phase") == "Running" and status.get("recoveries") == recoveries and ready
+
+    def open_after(self, moment: datetime) -> str:
+        """Return the time from `moment` until the last recovery opened the service, for the list of measurements."""
+        opened = datetime.fromisoformat(self.status()["history"][0]["timeline"]["openAt"])
+        return f"{(opened - moment).total_seconds():.1f} s"
 
     def wait_for_recovered(self, recoveries: int = 1, within: float = 120) -> dict[str, Any]:
         """The status once the network runs again on all its nodes, so many recoveries later."""

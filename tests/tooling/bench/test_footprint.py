@@ -8,8 +8,8 @@ import pytest
 
 from ccf_operator.model import limits
 from e2e.bench import footprint
-from e2e.bench.by_agents import policy
 from e2e.bench.result import Footprint, Load
+from e2e.harness.running_agents import policy
 
 linux_only = pytest.mark.skipif(sys.platform != "linux", reason="the benchmark reads /proc")
 

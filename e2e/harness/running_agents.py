@@ -1,4 +1,4 @@
-"""An unattended recovery: the operator recovers the network, and the members' agents open it."""
+"""Runs an agent for every member of a network, so that a recovery needs no manual step."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.model import names
+from ccf_operator.model.identity import key_fingerprint
 from e2e.harness.agents import Agent, virtual_policy
 from e2e.harness.network import Network
 from e2e.harness.tx_ids import tx_id
@@ -25,7 +26,7 @@ def running_agents(network: Network) -> Iterator[Sequence[Agent]]:
     address = network.kubectl.get("service", names.governance_service(network.name))["spec"]["clusterIP"]
     url, interface = f"https://{address}:{names.CLIENT_PORT}", network.interface()
     settings = policy(interface.ask(lambda client: client.get("/gov/service/join-policy")))
-    with tempfile.TemporaryDirectory(prefix="ccf-bench-") as directory, ExitStack() as stack:
+    with tempfile.TemporaryDirectory(prefix="ccf-agents-") as directory, ExitStack() as stack:
         agents = [
             stack.enter_context(
                 Agent(Path(directory, member.name), member, url, interface.service_certificate, settings)
@@ -37,6 +38,7 @@ def running_agents(network: Network) -> Iterator[Sequence[Agent]]:
 
 
 def wait_until_witnessed(network: Network, agents: Sequence[Agent]) -> None:
-    """Wait until every agent has witnessed the client's last write."""
+    """Wait until every agent has witnessed the last entry that a client saw committed."""
+    seqno = max(tx_id(entry.tx_id)[1] for entry in network.committed())
     for agent in agents:
-        agent.wait_for_witness(tx_id(network.client.committed[-1].tx_id)[1])
+        agent.wait_for_witness(seqno, service=key_fingerprint(network.identity()["service_cert.pem"]))

@@ -65,7 +65,21 @@ def _declared_names(root: Path) -> dict[str, list[str]]:
         "metrics": _metrics(root),
         "JSON keys in the source": _document_keys(sources),
     }
+    if (package / "agent" / "options.py").exists():
+        kinds |= _agent_names(root, sources)
     return {kind: sorted(set(names)) for kind, names in kinds.items()}
+
+
+def _agent_names(root: Path, sources: dict[Path, str]) -> dict[str, Iterable[str]]:
+    own = {path: text for path, text in sources.items() if path.parts[0] in ("agent", "member")}
+    schema = json.loads((root / "charts" / "ccf-member-agent" / "values.schema.json").read_bytes())
+    options = sources[Path("agent/options.py")]
+    return {
+        "agent commands and flags": re.findall(r'(?:command|add_argument)\(\s*"([a-z-]+)"', options),
+        "agent enum values": _enum_values(own, "CheckName|Event|Mode|Problem|Stage|Verdict"),
+        "agent metrics": re.findall(r'(?:_gauge\(|_flags\(|_PREFIX})\s*"?(\w+)"', sources[Path("agent/monitoring.py")]),
+        "agent chart values": (path for path, _ in _fields(schema, "values")),
+    }
 
 
 def untyped_fields(root: Path) -> list[str]:

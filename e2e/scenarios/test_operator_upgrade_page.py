@@ -23,7 +23,11 @@ NewNetwork = Callable[..., Network]
 KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
 """In place of the curve that scenarios choose: an earlier definition has no such field, and kubectl refuses it."""
 
-UPGRADE_PAGES = {"7e05a18": "how-to/back-up-and-upgrade.md", "b6311d00": "how-to/upgrade-the-operator.md"}
+UPGRADE_PAGES = {
+    "7e05a18": "how-to/back-up-and-upgrade.md",
+    "b6311d00": "how-to/upgrade-the-operator.md",
+    "3a9ebfb9": "operate/upgrade-the-operator.md",
+}
 """The released commits, oldest first, and the page on which each documents the upgrade of the operator."""
 
 ITS_CCF = "7.0.0-dev5"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,3 +22,15 @@ def copy_volume(release: str, target: Path) -> Path:
     for directory in read(release, "volume.json")["emptyDirectories"]:
         (target / directory).mkdir(parents=True, exist_ok=True)
     return target
+
+
+def lost(stored: Any, today: Any, path: str = "") -> Iterator[str]:
+    """Yield the path of each stored value that is missing or different today. Added fields do not count."""
+    if isinstance(stored, dict) and isinstance(today, dict):
+        for key, value in stored.items():
+            yield from lost(value, today.get(key), f"{path}.{key}")
+    elif isinstance(stored, list) and isinstance(today, list) and len(stored) == len(today):
+        for index, (before, after) in enumerate(zip(stored, today, strict=True)):
+            yield from lost(before, after, f"{path}[{index}]")
+    elif stored != today and (stored, today) != ("", None):  # 7e05a18 wrote an empty `attempt.reason` for none
+        yield f"{path}: {stored!r} became {today!r}"

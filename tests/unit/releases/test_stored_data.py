@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import json
 import shutil
-from collections.abc import Iterator
-from typing import Any
 
 import pytest
 
@@ -16,28 +14,18 @@ from ccf_operator.backup.verification import verify_stored
 from ccf_operator.cli.offline_signing import load, read_signature
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
+from ccf_operator.domain.spec_digests import revision_digest, with_settings
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
 from unit.backup.copies import store_in, wanted
-from unit.releases.released import FIXTURES, RELEASES, copy_volume, read
+from unit.domain.given import spec
+from unit.releases.released import FIXTURES, RELEASES, copy_volume, lost, read
 from unit.stage.volumes import fingerprints, plan, silent
 
 STATUSES = sorted(str(path.relative_to(FIXTURES)) for path in FIXTURES.glob("*/status/*.json"))
-WITH_BACKUPS = [release for release in RELEASES if release != "7e05a18"]
-
-
-def lost(stored: Any, today: Any, path: str = "") -> Iterator[str]:
-    """Yield the path of each stored value that is missing or different today. Added fields do not count."""
-    if isinstance(stored, dict) and isinstance(today, dict):
-        for key, value in stored.items():
-            yield from lost(value, today.get(key), f"{path}.{key}")
-    elif isinstance(stored, list) and isinstance(today, list) and len(stored) == len(today):
-        for index, (before, after) in enumerate(zip(stored, today, strict=True)):
-            yield from lost(before, after, f"{path}[{index}]")
-    elif stored != today and (stored, today) != ("", None):  # 7e05a18 wrote an empty `attempt.reason` for none
-        yield f"{path}: {stored!r} became {today!r}"
+WITH_REVISIONS = WITH_BACKUPS = [release for release in RELEASES if release != "7e05a18"]
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -52,6 +40,12 @@ def test_there_is_a_status_in_every_phase(release) -> None:
 def test_a_status_loses_no_value(file) -> None:
     stored = json.loads((FIXTURES / file).read_bytes())
     assert list(lost(stored, to_stored(to_wire(status_of({"metadata": {}, "status": stored}))))) == []
+
+
+@pytest.mark.parametrize("release", WITH_REVISIONS)
+def test_the_same_settings_have_the_same_revision_so_no_node_is_replaced(release) -> None:
+    stored = read(release, "status/running.json")["currentRevision"]
+    assert revision_digest(with_settings(spec(), stored["settings"])) == stored["digest"]
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -55,6 +55,7 @@ class Participation:
             election_timeout=config.election_timeout,
             max_uncommitted=config.max_uncommitted,
             pre_votes=config.build.has(Behaviour.PRE_VOTE),
+            keeps_unsigned=config.build.has(Behaviour.FOLLOWERS_KEEP_UNSIGNED_ENTRIES),
             nodes=replica.trusted(),
         )
 

@@ -7,7 +7,8 @@ Rules of CCF that differ from textbook Raft: only signatures are committable; lo
 signature; a new leader drops what it holds unsigned and commits nothing before a signature of its own view; a commit
 needs a majority in every active configuration; a leader without acknowledgements of a majority for one election timeout
 steps down in its own view (CheckQuorum); nothing survives a restart, since no node returns. From 7.0.0-dev6 on, who
-misses a leader stays in its view until a majority would vote for it (`pre_votes`).
+misses a leader stays in its view until a majority would vote for it (`pre_votes`). From 7.0.0-dev10 on, a node that
+becomes a follower keeps its unsigned entries (`keeps_unsigned`).
 """
 
 from __future__ import annotations
@@ -171,6 +172,7 @@ class Raft:
         election_timeout: float = 5.0,
         max_uncommitted: int = 10_000,
         pre_votes: bool = False,
+        keeps_unsigned: bool = False,
         nodes: Mapping[str, str] | None = None,
     ) -> None:
         """`nodes`: those that are Trusted at the end of the log; of a log that holds nothing, none."""
@@ -183,6 +185,7 @@ class Raft:
         self._election_timeout = election_timeout
         self._max_uncommitted = max_uncommitted
         self._pre_votes = pre_votes
+        self._keeps_unsigned = keeps_unsigned
 
         self._view = 0
         self._last = log.last
@@ -639,7 +642,8 @@ class Raft:
         self._leadership = Leadership.FOLLOWER
         self._leader = None
         self._restart_election_timer()
-        self._rollback(self._last_committable().seqno)
+        if not self._keeps_unsigned:
+            self._rollback(self._last_committable().seqno)
 
     def _enter_view(self, view: int) -> None:
         self._view = view

@@ -116,6 +116,11 @@ class Behaviour(enum.Enum):
         "#7462; CCF facts §14.6",
         since="7.0.0-dev6",
     )
+    FOLLOWERS_KEEP_UNSIGNED_ENTRIES = _row(
+        "a node that becomes a follower keeps its unsigned entries; before, it discards them",
+        "#7620; src/consensus/aft/cft.h",
+        since="7.0.0-dev10",
+    )
     STOP_NOTICE_HANDS_OVER = _row(
         "the first SIGTERM with `ignore_first_sigterm` makes a primary name its successor at once",
         "#7514; CCF facts §14.6",

@@ -104,6 +104,7 @@ class SimulatedPeer:
             election_timeout=ELECTION,
             max_uncommitted=50,
             pre_votes=network.pre_votes,
+            keeps_unsigned=network.keeps_unsigned,
         )
         self.unsigned_since = network.now
         self.clean_up_wanted = False
@@ -184,9 +185,12 @@ class Weather:
 class Network:
     """Time, nodes and messages. Any seed gives the same run again."""
 
-    def __init__(self, seed: int = 1, weather: Weather | None = None, *, pre_votes: bool = False) -> None:
+    def __init__(
+        self, seed: int = 1, weather: Weather | None = None, *, pre_votes: bool = False, keeps_unsigned: bool = False
+    ) -> None:
         self.seed = seed
         self.pre_votes = pre_votes
+        self.keeps_unsigned = keeps_unsigned
         self.random = Random(seed)
         self.weather = weather or Weather()
         self.now = 0.0

@@ -482,13 +482,39 @@ class TestPreVotes:
         assert primary.raft.leadership is Leadership.FOLLOWER
 
 
+class TestUnsignedEntries:
+    @pytest.mark.parametrize("keeps_unsigned", [False, True])
+    def test_an_unsigned_dead_configuration_blocks_only_nodes_that_keep_it(self, keeps_unsigned: bool) -> None:
+        network = Network(weather=Weather(delay=(0.001, 0.002)), keeps_unsigned=keeps_unsigned)
+        network.service("a", "b", "c")
+        network.run(1.0)
+        network.join("d")
+        network.kill("d")
+        network.run(HEARTBEAT + 2 * TICK)
+        network.kill("a")
+        assert [len(peer.raft.configurations) for peer in network.alive() if peer.unsigned()] == [2, 2]
+        network.run(10 * ELECTION)
+        assert any(peer.raft.is_leader for peer in network.alive()) is not keeps_unsigned
+
+    def test_a_follower_discards_the_unsigned_entries_that_a_new_primary_replaces(self) -> None:
+        network = Network(weather=Weather(delay=(0.001, 0.002)), pre_votes=True, keeps_unsigned=True)
+        primary = network.service("a", "b", "c")
+        network.run(1.0)
+        unsigned = primary.write()
+        network.run(HEARTBEAT + 2 * TICK)
+        network.kill("a")
+        assert [peer.raft.last for peer in network.alive()] == [unsigned, unsigned]
+        network.run(5 * ELECTION)
+        assert [peer.raft.status(unsigned) for peer in network.alive()] == ["Invalid", "Invalid"]
+
+
 class TestAnyWeather:
     """Random schedules of loss, reordering, partitions, crashes and reconfigurations; Network checks what must hold."""
 
     @settings(max_examples=15, deadline=None)
-    @given(st.integers(0, 2**32), st.booleans())
-    def test_nothing_committed_is_lost_and_all_agree_in_the_end(self, seed: int, pre_votes: bool) -> None:
-        network = Network(seed, Weather(loss=0.05, delay=(0.001, 0.3)), pre_votes=pre_votes)
+    @given(st.integers(0, 2**32), st.booleans(), st.booleans())
+    def test_nothing_committed_is_lost_and_all_agree_in_the_end(self, seed: int, pre_votes: bool, keeps: bool) -> None:
+        network = Network(seed, Weather(loss=0.05, delay=(0.001, 0.3)), pre_votes=pre_votes, keeps_unsigned=keeps)
         network.found("n0")
         spare = [f"n{number}" for number in range(9, 0, -1)]
         for _ in range(40):

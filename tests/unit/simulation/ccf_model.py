@@ -1,6 +1,6 @@
 """A model of CCF as far as an operator sees it: logs, elections, commits, joining, recovery, and what nodes answer.
 
-Each entry counts as signed. Nothing here knows how decisions are made. What it does is what CCF facts §7 to §9 say.
+Entries are signed by default. Nothing here knows how decisions are made. What it does is what CCF facts §7 to §9 say.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from ccf_operator.ccf.node_responses import (
     NodeState,
 )
 from ccf_operator.model.txid import TxID
+from simulator.versions import Behaviour, Version
 
 OPENING, OPEN, RECOVERING, WAITING = "Opening", "Open", "Recovering", "WaitingForRecoveryShares"
 
@@ -34,7 +35,7 @@ def digest(text: str) -> str:
 
 @dataclass(frozen=True)
 class Entry:
-    """One signed transaction; `what` is unique. The rest is set where it changes."""
+    """One transaction; `what` is unique. The rest is set where it changes."""
 
     view: int
     what: str
@@ -43,6 +44,8 @@ class Entry:
     nodes: frozenset[str] | None = None
     elected: bool = False
     """Whether it is the first of a primary that has just been elected."""
+    signed: bool = True
+    """False if no signature follows it directly. The next signed entry then signs it too."""
 
 
 Log = list[Entry]
@@ -50,6 +53,10 @@ Log = list[Entry]
 
 def end_of(log: Log) -> TxID:
     return TxID(log[-1].view, len(log)) if log else TxID(0, 0)
+
+
+def signed_part(log: Log) -> Log:
+    return log if not log or log[-1].signed else signed_part(log[:-1])
 
 
 def service_of(log: Log) -> str | None:
@@ -132,6 +139,8 @@ class Process:
     rotten: bool = False
     """It will not come to the end of that."""
     decrypted: bool = False
+    version: str | None = None
+    """The CCF version that it reports. Without one, it behaves like a version before 7.0.0-dev10."""
 
     @property
     def node_id(self) -> str:
@@ -152,6 +161,15 @@ class Process:
         """Become a copy of a primary's log: what differs is cut off."""
         assert log[: len(self.prefix)] == self.prefix, "a node never changes what its ancestors hold"
         self.disk.entries[:] = log[len(self.prefix) :]
+
+    def discard_unsigned(self) -> None:
+        if self.disk.entries and not self.disk.entries[-1].signed:
+            self.take(signed_part(self.log))
+
+    def become_follower(self) -> None:
+        self.leads, self.primary = False, None
+        if self.version is None or not Version.parse(self.version).has(Behaviour.FOLLOWERS_KEEP_UNSIGNED_ENTRIES):
+            self.discard_unsigned()
 
     def active(self) -> list[tuple[int, frozenset[str]]]:
         """The configurations in which a quorum is needed, as its own log tells."""
@@ -238,7 +256,7 @@ class Ccf:
         """Time for what happens by itself: primaries step down, others are elected, joiners ask, logs spread."""
         for process in list(self.processes.values()):
             if process.leads and process.runs and not self._has_quorum(process):
-                process.leads, process.primary = False, None
+                process.become_follower()
         for process in sorted(self.processes.values(), key=lambda p: (end_of(p.log), p.pod), reverse=True):
             if process.runs and process.log:
                 self._maybe_elect(process)
@@ -261,11 +279,14 @@ class Ccf:
             return
         if not any(process.node_id in nodes for _, nodes in process.active()):
             return  # one that is being retired may still lead (CCF facts §7.2)
-        votes = {p.node_id for p in group if end_of(p.log) <= end_of(process.log)}
+        votes = {p.node_id for p in group if end_of(signed_part(p.log)) <= end_of(signed_part(process.log))}
         process.primary = None
+        if not process.leads:
+            process.become_follower()
         if all(majority_of(nodes, votes) for _, nodes in process.active()):
             for other in group:
                 other.leads = False
+            process.discard_unsigned()
             process.view = max(p.view for p in group) + 1
             process.leads, process.primary = True, process.node_id
             process.append(Entry(process.view, self._new("election"), elected=True))
@@ -289,7 +310,7 @@ class Ccf:
     def _commit(self, leader: Process) -> None:
         log = leader.log
         group = self.group(leader)
-        for seqno in range(len(log), leader.commit, -1):
+        for seqno in range(len(signed_part(log)), leader.commit, -1):
             entry = log[seqno - 1]
             have = {p.node_id for p in group if len(p.log) >= seqno and p.log[seqno - 1] == entry}
             if entry.view == leader.view and all(majority_of(nodes, have) for _, nodes in leader.active()):
@@ -319,8 +340,8 @@ class Ccf:
             if process.node_id in node_ids and not process.log:
                 process.registered, process.row_in = False, None
 
-    def change_nodes(self, leader: Process, nodes: frozenset[str]) -> None:
-        leader.append(Entry(leader.view, self._new("nodes"), nodes=nodes))
+    def change_nodes(self, leader: Process, nodes: frozenset[str], *, signed: bool = True) -> None:
+        leader.append(Entry(leader.view, self._new("nodes"), nodes=nodes, signed=signed))
         self.spread(leader)
 
     def change_status(self, leader: Process, status: str) -> None:
@@ -383,7 +404,8 @@ class Ccf:
         told = NodeAnswers(
             reached=True,
             node_id=process.node_id,
-            state=NodeState(process.node_id, where, len(log), process.startup_seqno, False),
+            state=NodeState(process.node_id, where, len(signed_part(log)), process.startup_seqno, False),
+            version=process.version,
             network=NetworkInfo(status, f"PEM {key}", key, process.view, primary, recoveries_in(log), made),
             nodes=tuple(self._rows(process)),
             consensus=ConsensusDetails(

@@ -581,9 +581,23 @@ MUTATIONS = (
     Mutation(
         2,
         "an unsigned reconfiguration counts as permanent",
-        "domain.quorum.deadlock.signed_by_all",
+        "domain.quorum.deadlock.kept_by_all",
         lambda survivors: survivors[0].configs,
         UnitTest("domain.quorum.test_deadlock", "test_a_dead_pending_configuration_must_be_signed_on_every_survivor"),
+    ),
+    Mutation(
+        2,
+        "every CCF version is assumed to keep unsigned entries",
+        "domain.quorum.survivors.keeps_unsigned_entries",
+        _yes,
+        UnitTest("simulation.test_reconfigurations", "test_one_older_node_can_still_discard_an_unsigned_vote"),
+    ),
+    Mutation(
+        2,
+        "a candidate is assumed to keep unsigned entries",
+        "domain.quorum.deadlock.may_discard",
+        lambda survivor, config: survivor.last_signed_seqno < config.seqno and not survivor.keeps_unsigned_entries,
+        UnitTest("domain.quorum.test_deadlock", "test_a_candidate_may_still_win_and_discard_an_unsigned_configuration"),
     ),
     Mutation(
         2,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterable
 from functools import cache
+from unittest.mock import patch
 
 import pytest
 from hypothesis import example, given
@@ -121,6 +122,41 @@ def test_a_joiner_dies_and_leaves_the_new_configuration_without_a_majority() -> 
     history.settle()
     vote_late(history, joiners(history)[0])
     recovers_unaided(history)
+
+
+def unsigned_vote(*versions: str) -> tuple[History, list[Process]]:
+    """Return a network and its two backups, which run `versions` and hold an unsigned vote for a fourth node.
+
+    The primary and the joiner have died, so only the new configuration has lost its majority.
+    """
+    history = opened(3, trusted=True)
+    history.spec = history.spec.model_copy(update={"nodes": 4})
+    history.generation += 1
+    history.settle()
+    survivors = backups(history)
+    for process, version in zip(survivors, versions, strict=True):
+        process.version = version
+    leader, (joiner,) = primary(history), joiners(history)
+    history.ccf.change_nodes(leader, requested_nodes(history, leader), signed=False)
+    kill(history, leader.pod, joiner.pod)
+    assert [len(process.active()) for process in survivors] == [2, 2]
+    return history, survivors
+
+
+def test_an_unsigned_vote_that_every_survivor_keeps_is_recovered() -> None:
+    history, _ = unsigned_vote("7.0.24", "7.0.24")
+    assert not can_continue(history)
+    recovers_unaided(history)
+
+
+def test_one_older_node_can_still_discard_an_unsigned_vote() -> None:
+    history, (older, _) = unsigned_vote("7.0.0-dev7", "7.0.24")
+    with patch.object(older, "become_follower"):  # No message of a later view has reached it yet.
+        wait(history)
+    assert history.status.attempt is None
+    assert history.status.required_action.kind is ActionKind.END_NODES
+    ends_whole(history)
+    assert history.status.recoveries == 0
 
 
 def test_the_vote_commits_and_no_survivor_learns_of_it() -> None:

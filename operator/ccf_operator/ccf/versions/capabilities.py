@@ -69,6 +69,7 @@ class Capability(StrEnum):
     CHECK_QUORUM_EVERYWHERE = "CheckQuorumEverywhere"
     PRE_VOTE = "PreVote"
     HANDOVER_ON_STOP = "HandoverOnStop"
+    FOLLOWERS_KEEP_UNSIGNED_ENTRIES = "FollowersKeepUnsignedEntries"
     ABANDONED_FORKS_STAY_UNCOMMITTED = "AbandonedForksStayUncommitted"
     PEERS_RECONNECT = "PeersReconnect"
     REPLICATION_RESUMES = "ReplicationResumes"
@@ -329,6 +330,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         since("7.0.0-dev6"),
         "With `ignore_first_sigterm`, a primary that receives SIGTERM nominates its successor immediately.",
         "#7514; CCF facts §14.6",
+    ),
+    Capability.FOLLOWERS_KEEP_UNSIGNED_ENTRIES: Row(
+        since("7.0.0-dev10"),
+        "A node keeps its unsigned entries when it steps down or learns of a new view. An unsigned reconfiguration "
+        "can therefore block the service permanently, and the operator then recovers it.",
+        "#7620",
     ),
     Capability.ABANDONED_FORKS_STAY_UNCOMMITTED: Row(
         since("7.0.13"),

@@ -3,11 +3,11 @@
 `quorum_loss` counts terminated nodes in every configuration that may be active. That count proves nothing during a
 reconfiguration in which only one of the configurations has lost its majority. Such a configuration is called dead here.
 The service is deadlocked if no survivor can ever get past a dead configuration. docs/concepts/disaster-recovery.md has
-the conditions, and CCF's side of it is in src/consensus/aft/raft.h.
+the conditions, and CCF's side of it is in src/consensus/aft/cft.h (formerly raft.h).
 
 1. A primary needs a majority of each of its active configurations to commit an entry that follows them.
 2. A node drops a configuration only if it learns that a later one is committed, or if it rolls the configuration back.
-3. Every future primary holds the dead configuration: either it is committed, or every survivor holds it signed.
+3. Every future primary holds the dead configuration: either it is committed, or no survivor can roll it back.
 4. No survivor knows that a later configuration is committed, so none can tell the others.
 5. A new primary cannot commit a later configuration, because it starts without acknowledgements. A current primary
    keeps those of terminated nodes, so they count as votes here.
@@ -28,6 +28,9 @@ from ccf_operator.domain.quorum.quorum_loss import NodeIds, has_lost_majority
 _NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
 """Known states only: a node in a state that this operator does not know may be the primary."""
 
+_HOLDS_NO_VOTES = frozenset({LeadershipState.FOLLOWER, LeadershipState.PRE_VOTE_CANDIDATE})
+"""The states from which a node can become the primary only with votes that have not been cast yet."""
+
 
 @dataclass(frozen=True)
 class Survivor:
@@ -36,6 +39,8 @@ class Survivor:
     node_id: str
     consensus: ConsensusDetails | None = None
     last_signed_seqno: int = 0
+    keeps_unsigned_entries: bool = False
+    """Whether the node is known to run a CCF version that keeps unsigned entries when it becomes a follower."""
 
     @property
     def configs(self) -> list[ConsensusConfig]:
@@ -50,7 +55,7 @@ def find_blocking_configuration(
 
     `recorded` is the newest configuration that the operator has seen committed.
     """
-    for config in (*newest_committed(recorded, survivors), *signed_by_all(survivors)):
+    for config in (*newest_committed(recorded, survivors), *kept_by_all(survivors)):
         blocks = has_lost_majority(config.nodes, ended) and not has_unknown_members(config, survivors, ended)
         if blocks and not any(may_commit_past(survivor, config, ended) for survivor in survivors):
             return config.nodes
@@ -68,11 +73,11 @@ def newest_committed(recorded: ConsensusConfig, survivors: Sequence[Survivor]) -
     return [config for config in (recorded, *reported) if config.seqno >= newest]
 
 
-def signed_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
+def kept_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
     """Yield the active configurations that no survivor can roll back (steps 3 and 4 above).
 
-    Every survivor must hold such a configuration with a signature after it. A node discards unsigned entries when it
-    steps down, but it discards signed entries only for a primary that lacks them.
+    Every survivor must hold such a configuration, and must not be able to discard it without a new primary. There is
+    then no primary that lacks the configuration, which could make the others discard it.
 
     A survivor that belongs to a configuration but has no ledger yet counts as lacking every configuration, because it
     could still receive only an earlier part of the ledger.
@@ -80,8 +85,20 @@ def signed_by_all(survivors: Sequence[Survivor]) -> Iterator[ConsensusConfig]:
     members = {node for survivor in survivors for config in survivor.configs for node in config.nodes}
     voters = [survivor for survivor in survivors if survivor.configs or survivor.node_id in members]
     for config in voters[0].configs if voters else ():
-        if all(config in voter.configs and voter.last_signed_seqno >= config.seqno for voter in voters):
+        if all(config in voter.configs and not may_discard(voter, config) for voter in voters):
             yield config
+
+
+def may_discard(survivor: Survivor, config: ConsensusConfig) -> bool:
+    """Return whether `survivor` may roll `config` back although no primary tells it to.
+
+    That happens only to unsigned entries. Older CCF versions discard them whenever a node becomes a follower. Every
+    version discards them when a node wins an election, and a candidate may already hold votes of terminated nodes.
+    """
+    if survivor.last_signed_seqno >= config.seqno:
+        return False
+    holds_no_votes = survivor.consensus is not None and survivor.consensus.leadership in _HOLDS_NO_VOTES
+    return not (survivor.keeps_unsigned_entries and holds_no_votes)
 
 
 def has_unknown_members(config: ConsensusConfig, survivors: Sequence[Survivor], ended: Set[str]) -> bool:

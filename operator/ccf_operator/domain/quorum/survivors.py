@@ -11,6 +11,8 @@ from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConsensusConfig
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.quorum.deadlock import Survivor, find_blocking_configuration
@@ -70,9 +72,16 @@ def read_survivor(context: ReadOnlyContext, record: NodeRecord) -> Survivor | No
     if network is None:
         return None if consensus.configs else Survivor(node)
     if network.service_key == service.public_key:
-        return Survivor(node, consensus, answers.state.last_signed_seqno if answers.state is not None else 0)
+        last_signed = answers.state.last_signed_seqno if answers.state is not None else 0
+        return Survivor(node, consensus, last_signed, keeps_unsigned_entries(record))
     # A joiner that copies the ledger from its first entry reports each earlier service on the way.
     return Survivor(node) if network.recovery_count < service.recovery_count else None
+
+
+def keeps_unsigned_entries(record: NodeRecord) -> bool:
+    """Return whether the node has reported a version that keeps unsigned entries. The spec's version is no proof."""
+    version = version_or_none(record.ccf_version)
+    return version is not None and supports(version, Capability.FOLLOWERS_KEEP_UNSIGNED_ENTRIES)
 
 
 def have_terminations_settled(status: NetworkStatus, now: datetime) -> bool:

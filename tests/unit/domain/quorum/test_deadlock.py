@@ -37,8 +37,9 @@ def blocked(name, **fields):
     return answers(name, **{"configs": [BEFORE, AFTER], "last_signed": 31, **fields})
 
 
-def observe(*, ended="cde", running="abjk", after=60, known=None, **said):
-    nodes = [*(record(name, ended=end()) for name in ended), *map(record, running)]
+def observe(*, ended="cde", running="abjk", after=60, known=None, versions=None, **said):
+    living = (record(name, ccf_version=(versions or {}).get(name)) for name in running)
+    nodes = [*(record(name, ended=end()) for name in ended), *living]
     of = status(*nodes, configuration=known or configuration(*"abcde"), service=service(recovery_count=1))
     heard = {name: said.get(name, blocked(name)) for name in running}
     return context(of, after=after, answers={n: a for n, a in heard.items() if a is not None})
@@ -120,6 +121,38 @@ def test_a_dead_pending_configuration_must_be_signed_on_every_survivor() -> None
     assert judge(**died, d=blocked("d", last_signed=29)) is Deadlock.NOT_SHOWN
     assert judge(**died, d=blocked("d", configs=[BEFORE])) is Deadlock.NOT_SHOWN
     assert judge(**died, d=pending("d")) is Deadlock.NOT_SHOWN
+
+
+def judge_unsigned(version_of_d="7.0.24", **said):
+    """The pending configuration is dead, and no survivor has a signature after it. All but d run CCF 7.0.24."""
+    unsigned = {name: blocked(name, last_signed=29) for name in "abde"}
+    versions = dict.fromkeys("abe", "7.0.24") | {"d": version_of_d}
+    return judge(ended="cjk", running="abde", versions=versions, **unsigned | said)
+
+
+@pytest.mark.parametrize("version", ["7.0.0-dev10", "ccf-7.0.24", "7.0.99"])
+def test_an_unsigned_dead_configuration_blocks_nodes_that_keep_unsigned_entries(version) -> None:
+    assert judge_unsigned(version) is Deadlock.CONFIRMED
+
+
+@pytest.mark.parametrize("version", ["7.0.0-dev9", "6.0.28", "8.0.0", "unknown", None])
+def test_a_node_of_an_older_or_unknown_version_must_have_the_signature(version) -> None:
+    assert judge_unsigned(version) is Deadlock.NOT_SHOWN
+    assert judge_unsigned(version, d=blocked("d")) is Deadlock.CONFIRMED
+
+
+def test_a_survivor_that_lacks_the_unsigned_configuration_can_be_elected() -> None:
+    assert judge_unsigned(d=blocked("d", configs=[BEFORE])) is Deadlock.NOT_SHOWN
+
+
+def test_a_candidate_may_still_win_and_discard_an_unsigned_configuration() -> None:
+    def judge_in(leadership):
+        said = blocked("d", last_signed=29)
+        return judge_unsigned(d=replace(said, consensus=replace(said.consensus, leadership=leadership)))
+
+    assert judge_in("PreVoteCandidate") is Deadlock.CONFIRMED
+    assert judge_in("Candidate") is Deadlock.NOT_SHOWN
+    assert judge_in("Hibernating") is Deadlock.NOT_SHOWN
 
 
 @pytest.mark.parametrize(("seconds", "expected"), [(10, Deadlock.EXPECTED), (70, Deadlock.NOT_SHOWN)])

@@ -7,17 +7,19 @@ generation by creating its manifest. No other node ever writes to that generatio
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from ccf_operator.ccf.ledger.lineage import Lineage
+from ccf_operator.ccf.ledger.unfinished import clean_copy
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED, generation_number
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import GenerationClaim
 from ccf_operator.model.node_command import Command
-from ccf_operator.stage.durable_files import copy_file, create_file, make_directory, sync_directory
+from ccf_operator.stage.durable_files import copy_file, create_file, make_directory, sync_directory, write_pieces
 from ccf_operator.stage.history import ledger_directories
 
 MANIFEST = "manifest.json"
@@ -173,16 +175,22 @@ def foreign_generations(volume: Path, plan: StagePlan) -> list[str]:
     return found
 
 
-def copy_tail(lineage: Lineage, directory: Path) -> list[str]:
+def copy_tail(lineage: Lineage, directory: Path, unfinished: Mapping[Path, int]) -> list[str]:
     """Copy the uncommitted files of the lineage into the new generation's ledger, and return their names.
 
     The copies have no `.recovery` suffix. CCF would treat files with that suffix as leftovers of an unfinished recovery
     and ignore them (CCF facts §8.8). That would lose entries, because the lineage belongs to a service that was open.
-    Raises OSError.
+
+    CCF can also misread the `unfinished` files that a survey found, so their copies hold only the whole entries. CCF
+    never commits an open file that another one follows, so such a copy is closed (CCF facts §4.9). Raises OSError.
     """
     target = directory / LEDGER
     for file in lineage.tail:
-        copy_file(file.path, target / file.settled_name)
+        if (entries := unfinished.get(file.path)) is None:
+            copy_file(file.path, target / file.settled_name)
+        else:
+            is_followed = entries > 0 and any(other.first == file.first + entries for other in lineage.tail)
+            write_pieces(clean_copy(file.path, entries, closed=is_followed), target / file.settled_name)
     sync_directory(target)
     return [file.settled_name for file in lineage.tail]
 

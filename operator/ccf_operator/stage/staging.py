@@ -114,7 +114,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
         possible_later_services=tuple(one.why for one in later),
         uncompared_bytes=sum(file.size for file in uncompared),
     )
-    copied = generations.copy_tail(lineage, directory)
+    copied = generations.copy_tail(lineage, directory, survey.unfinished)
     snapshot = _link_history_and_snapshot(volume, plan, lineage, survey, directory, say)
     require_writable(directory)
     require_no_active_writers(volume, plan, first)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
+from simulator.ledger_file import LedgerFile
 from unit.stage.volumes import (
     fail_on_reading,
     fingerprints,
@@ -92,7 +94,9 @@ def test_old_snapshots_of_the_generations_before_go_too(tmp_path: Path) -> None:
     (old / "snapshot_15_30").write_bytes(b"")
     stage(tmp_path, plan(1, history={"leastSnapshot": 1}), silent)
     tail = tmp_path / "gen-1" / "ledger" / "ledger_168"
-    tail.rename(tail.with_name("ledger_168-183.committed"))  # as CCF does when it has recovered it
+    with closing(LedgerFile.open_to_write(tail)) as file:  # as CCF does when it has recovered it
+        file.finish()
+        file.commit(183)
     found = scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1), silent)
     assert (found.damage, found.newest_snapshot) == (None, 167)
     assert names(old) == names(new) == {"snapshot_167_174.committed"}

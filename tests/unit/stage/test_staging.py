@@ -59,9 +59,10 @@ def test_a_candidate_gets_the_tail_and_the_old_generation_stays_as_it_was(tmp_pa
     report = stage(tmp_path, plan(1), silent)
     assert report.outcome is Outcome.STAGED
     assert fingerprints(old) == before
-    tail = {name: digest for name, digest in before.items() if not name.endswith((".committed", ".ignored"))}
-    new = fingerprints(tmp_path / "gen-1" / "ledger")
-    assert new == {Path(name).name: digest for name, digest in tail.items() if name.startswith("ledger/")}
+    tail = {file.name: file.read_bytes() for file in (old / "ledger").glob("ledger_*") if not file.suffix}
+    if fixture == "damaged/tail-truncated":
+        tail["ledger_168"] = tail["ledger_168"][:14862]  # The copy has only the whole entries.
+    assert {file.name: file.read_bytes() for file in (tmp_path / "gen-1" / "ledger").iterdir()} == tail
     assert report.survey == report_survey(survey([old / "ledger"]))
 
 

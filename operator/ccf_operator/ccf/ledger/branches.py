@@ -79,8 +79,9 @@ class _Entries:
     def digest(self, seqno: int) -> bytes:
         """Return the digest of the entry at this seqno."""
         for file, last in self._files:
-            if file.first <= seqno <= last:
-                return _leaves(file)[seqno - file.first]
+            # A running node can truncate a file after `end` was read.
+            if file.first <= seqno <= last and seqno - file.first < len(leaves := _leaves(file)):
+                return leaves[seqno - file.first]
         raise Damaged(f"no file holds entry {seqno}")
 
     def cover(self, file: LedgerFile) -> bool:

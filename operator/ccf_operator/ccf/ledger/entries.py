@@ -8,11 +8,15 @@ encrypted private domain.
 Most entries touch none of the requested tables. A fast loop over a block of the file only hashes those. Every other
 entry, including a malformed one, is parsed individually. An entry larger than a block is read in pieces and only the
 requested rows are kept, so an entry can have any size.
+
+An uncommitted file can be unfinished (CCF facts §4.9). It has a torn tail only if an interrupted write explains all
+that follows its last whole entry. Anything else is damage, because it could hide a signature.
 """
 
 from __future__ import annotations
 
 import hashlib
+import re
 import struct
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,11 +24,18 @@ from dataclasses import dataclass, field
 from io import SEEK_CUR, BytesIO
 from typing import BinaryIO
 
+from ccf_operator.ccf.ledger.unfinished import (
+    BLOCK,
+    ENTRY_HEADER,
+    ENTRY_START,
+    FILE_HEADER,
+    has_entry_start,
+    is_table_prefix,
+    length_without_zeros,
+)
 from ccf_operator.ccf.versions import LEDGER_ENTRY
-from ccf_operator.model.limits import LEDGER_METADATA
+from ccf_operator.model.limits import LEDGER_METADATA, LimitExceeded
 
-FILE_HEADER = 8
-ENTRY_HEADER = 8
 GCM_HEADER = struct.Struct("<16xQI")
 _U64 = struct.Struct("<Q")
 _I64 = struct.Struct("<q")
@@ -32,7 +43,6 @@ _FIXED_BODY = GCM_HEADER.size + _U64.size
 _PUBLIC = ENTRY_HEADER + _FIXED_BODY
 """The offset of the public domain in an entry."""
 _VIEW_BITS = 0x7FFFFFFF
-_BLOCK = 1 << 18
 _DIGEST = 32
 # Entry types with (claims digest, commit evidence digest).
 _TYPES = {0: (False, False), 2: (True, False), 3: (False, True), 4: (True, True)}
@@ -50,6 +60,10 @@ _ROW_OVERHEAD = 128
 
 _TABLES_OF_CCF = b"public:ccf."
 """The name prefix of every table that callers can request."""
+_SIGNATURE_TABLE = re.compile(rb".{8}public:ccf\.internal\.(cose_)?signatures", re.DOTALL)
+"""The size and the name of the first table in a signature entry."""
+_MOST_ZEROS = 64
+"""An upper bound on the zeros that end a signature entry: an empty count, and at most one empty digest."""
 
 Tables = Mapping[str, Mapping[bytes, bytes | None]]
 """The writes of an entry, by table and key. None means that the key was removed."""
@@ -60,7 +74,7 @@ class Damaged(Exception):
 
 
 class TornTail(Exception):
-    """The file ends in the middle of an entry, which happens when the node is killed during a write."""
+    """The file ends with an unfinished write, because the node was killed or its host lost power."""
 
 
 @dataclass(frozen=True)
@@ -82,46 +96,71 @@ class Run:
     leaves: Sequence[bytes]
 
 
-def read_entries(file: BinaryIO, size: int, wanted: Sequence[str], first: int, view: int) -> Iterator[Entry | Run]:
+def read_entries(
+    file: BinaryIO, size: int, wanted: Sequence[str], first: int, view: int, *, committed: bool = False
+) -> Iterator[Entry | Run]:
     """Yield the complete entries of a ledger file of `size` bytes, in order.
 
     `wanted` names the built-in public tables to parse. The first entry must have the seqno `first` and a view of at
     least `view`. Raises Damaged or TornTail after the last valid entry. The position table of a complete file is
-    checked last.
+    checked last. A `committed` file is read from start to end, and either error means that it is damaged.
     """
     if size < FILE_HEADER:
         raise TornTail(f"the file is only {size} bytes long")
+    written = size if committed else length_without_zeros(file, size)
+    file.seek(0)
     table_at = _U64.unpack(_read(file, FILE_HEADER))[0]
-    if table_at and not FILE_HEADER <= table_at <= size:
-        yield from _Walk(file, size, wanted, first, view).entries()
-        raise TornTail(f"the position table should start at byte {table_at}, but the file has only {size} bytes")
-    walk = _Walk(file, table_at or size, wanted, first, view)
+    is_closed = FILE_HEADER <= table_at <= size
+    walk = _Walk(file, table_at if is_closed else size, written, wanted, first, view)
+    torn: TornTail | None = None
     try:
         yield from walk.entries()
-    except TornTail as torn:
-        if table_at:
-            raise Damaged(f"{torn}, although the file is marked complete") from torn
-        raise
+    except (TornTail, Damaged) as end:
+        if not table_at and walk.at < written and is_table_prefix(file, walk.at, written, walk.positions):
+            raise TornTail("the file has a position table, but is not marked complete") from None
+        if isinstance(end, Damaged):
+            raise
+        if is_closed and written > table_at:
+            raise Damaged(f"{end}, although the file is marked complete") from end
+        torn = end
+    if is_closed and torn is None:
+        _check_positions(file, table_at, size, written, walk.positions)
+        return
+    if not committed:
+        # A power cut can keep the header and lose the end of the file. These offsets have another cause.
+        if not is_closed and table_at and (table_at < FILE_HEADER or table_at >> 32 or table_at.bit_count() == 1):
+            raise Damaged(f"the file header has the invalid offset {table_at}")
+        walk.check_last_sizes()
+    if torn is not None:
+        raise torn
     if table_at:
-        _check_positions(file, size - table_at, walk.positions)
+        raise TornTail(f"the position table should start at byte {table_at}, but the file has only {size} bytes")
+    if committed:
+        raise Damaged("the file is not marked complete")
+
+
+def is_marked_complete(file: BinaryIO) -> bool:
+    """Return whether the header of a file points to a position table."""
+    file.seek(0)
+    return any(file.read(FILE_HEADER))
 
 
 class _Walk:
-    """Iterates over the entries of a file, which end at byte `end`.
+    """Iterates over the entries of a file, which end at byte `end`. The file has only zeros from byte `written`.
 
-    `_at` is the position of the next entry in the file, and `_offset` is its position in the current block.
+    `at` is the position of the next entry in the file, and `_offset` is its position in the current block.
     """
 
-    def __init__(self, file: BinaryIO, end: int, wanted: Sequence[str], first: int, view: int) -> None:
-        self._file, self._end = file, end
+    def __init__(self, file: BinaryIO, end: int, written: int, wanted: Sequence[str], first: int, view: int) -> None:
+        self._file, self._end, self._written = file, end, written
         self._needles = [(name, name.encode()) for name in wanted]
         self._seqno, self._view = first, view
-        self._at = FILE_HEADER
+        self.at = FILE_HEADER
         self._block, self._offset = b"", 0
         self.positions = array("Q")
 
     def entries(self) -> Iterator[Entry | Run]:
-        while self._at < self._end:
+        while self.at < self._end:
             if leaves := self._plain_entries():
                 yield Run(self._view, self._seqno - 1, leaves)
             elif self._is_in_block() or not self._fill_block():
@@ -138,7 +177,7 @@ class _Walk:
         block, offset, seqno, view = self._block, self._offset, self._seqno, self._view
         # Copying an initialized hash object is cheaper than creating one (see `merkle`).
         unpack, find, begin = _BEGINNING.unpack_from, block.find, hashlib.sha256().copy
-        end, last, before = len(block), len(block) - _BEGINNING.size, self._at - offset
+        end, last, before = len(block), len(block) - _BEGINNING.size, self.at - offset
         leaves: list[bytes] = []
         positions: list[int] = []
         while offset <= last:
@@ -169,50 +208,86 @@ class _Walk:
             offset = stop
             seqno += 1
         self.positions.fromlist(positions)
-        self._at, self._offset, self._seqno = before + offset, offset, seqno
+        self.at, self._offset, self._seqno = before + offset, offset, seqno
         return leaves
 
     def _is_in_block(self) -> bool:
         """Return whether the next entry is completely in the current block, or the block already reaches `end`."""
         size = ENTRY_HEADER + int.from_bytes(self._block[self._offset + 2 : self._offset + ENTRY_HEADER], "little")
-        return len(self._block) - self._offset >= min(size, self._end - self._at)
+        return len(self._block) - self._offset >= min(size, self._end - self.at)
 
     def _fill_block(self) -> bool:
         """Read the next block. Return False instead if the next entry is larger than a block."""
         left = self._block[self._offset :]
-        if len(left) >= _BLOCK:
+        if len(left) >= BLOCK:
             return False
-        self._block = left + _read(self._file, min(_BLOCK, self._end - self._at - len(left)))
+        self._block = left + _read(self._file, min(BLOCK, self._end - self.at - len(left)))
         self._offset = 0
         return True
 
     def _entry(self) -> Entry:
         """Parse the next entry individually."""
-        at, header = self._at, self._block[self._offset : self._offset + ENTRY_HEADER]
-        if len(header) < ENTRY_HEADER:
-            raise TornTail(f"an entry is cut off at byte {at}")
-        if header == bytes(ENTRY_HEADER):
+        at, header = self.at, self._block[self._offset : self._offset + ENTRY_HEADER]
+        if at >= self._written:
             raise TornTail(f"the file has zeros instead of an entry at byte {at}")
+        if len(header) < ENTRY_HEADER or (header[0] == LEDGER_ENTRY and at + ENTRY_START > self._written):
+            raise TornTail(f"an entry is cut off at byte {at}")
         body = int.from_bytes(header[2:], "little")
         if header[0] != LEDGER_ENTRY or body < _FIXED_BODY:
             raise Damaged(f"there is no valid entry at byte {at}")
-        if at + ENTRY_HEADER + body > self._end:
+        stop = at + ENTRY_HEADER + body
+        if stop > self._end:
             raise TornTail(f"an entry is cut off at byte {at}")
-        self._at += ENTRY_HEADER + body
         self._offset += ENTRY_HEADER + body
         source: BinaryIO = BytesIO(self._block[self._offset - body : self._offset])
         if self._offset > len(self._block):
             self._file.seek(at + ENTRY_HEADER)
             source, self._block, self._offset = self._file, b"", 0
+        ends_in_zeros = stop - self._written > _MOST_ZEROS
         try:
             entry = _parse(source, header, body, self._needles)
         except (ValueError, IndexError, struct.error) as error:
-            raise Damaged(f"the entry at byte {at} is unreadable: {error}") from error
+            if not ends_in_zeros or isinstance(error, LimitExceeded):
+                raise Damaged(f"the entry at byte {at} is unreadable: {error}") from error
+            entry = None
+        if entry is None or (ends_in_zeros and _cannot_end_in_zeros(entry.tables)):
+            raise TornTail(f"the file has zeros instead of the end of the entry at byte {at}")
         if entry.seqno != self._seqno or entry.view < self._view:
             raise Damaged(f"expected seqno {self._seqno}, but found entry {entry.view}.{entry.seqno}")
         self.positions.append(at)
-        self._seqno, self._view = entry.seqno + 1, entry.view
+        self.at, self._seqno, self._view = stop, entry.seqno + 1, entry.view
         return entry
+
+    def check_last_sizes(self) -> None:
+        """Raise Damaged if the walk reached the end of the file only because the size of an entry is wrong.
+
+        No signature or position table covers the sizes of the last whole entry and of a partial one after it. If such
+        a size is too large, the private domain appears to contain later entries. The public domain is not searched,
+        because clients can write anything there.
+        """
+        if self.positions:
+            self._check_size(self.positions[-1], self._seqno - 1)
+        if self.at + ENTRY_START <= self._written:
+            self._check_size(self.at, self._seqno)
+
+    def _check_size(self, at: int, seqno: int) -> None:
+        self._file.seek(at)
+        start = (_read(self._file, ENTRY_START) + self._file.read(_LONGEST_NAME)).ljust(_BEGINNING.size, b"\0")
+        _, body, huge, iv_seqno, _, public, kind, public_seqno, _, _ = _BEGINNING.unpack_from(start)
+        private_size, private_at = body + (huge << 32) - _FIXED_BODY - public, at + _PUBLIC + public
+        if iv_seqno != seqno or public_seqno != seqno or kind not in _TYPES or private_size < 0:
+            raise Damaged(f"there is no valid entry at byte {at}")
+        # A signature has no private domain, so its size is wrong even if no entry follows it.
+        is_whole_signature = private_at <= self._end and _SIGNATURE_TABLE.match(start, _PUBLIC + _SHORTEST[kind])
+        search_end = min(private_at + private_size + ENTRY_START - 1, self._end)
+        if (is_whole_signature and private_size) or has_entry_start(self._file, private_at, search_end):
+            raise Damaged(f"the entry at byte {at} has a wrong size")
+
+
+def _cannot_end_in_zeros(tables: Tables) -> bool:
+    """Return whether these tables belong to a signature, or the zeros reach one of their rows, which hold text."""
+    rows = (row for table in tables.values() for row in table.values() if row is not None)
+    return any(name.endswith("signatures") for name in tables) or any(row[-1:] in (b"", b"\0") for row in rows)
 
 
 def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, bytes]]) -> Entry:
@@ -223,7 +298,7 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
     if private_size < 0:
         raise ValueError("the public part is longer than the entry")
     digest = hashlib.sha256(header + fixed)
-    if public_size <= _BLOCK:
+    if public_size <= BLOCK:
         public = _read(file, public_size)
         digest.update(public)
         present = {needle: name for name, needle in needles if needle in public}
@@ -242,7 +317,7 @@ def _parse(file: BinaryIO, header: bytes, body: int, needles: list[tuple[str, by
     tables = _tables(reader, present) if present else {}
     reader.skip(reader.left)
     while private_size:
-        piece = _read(file, min(private_size, _BLOCK))
+        piece = _read(file, min(private_size, BLOCK))
         digest.update(piece)
         private_size -= len(piece)
     leaf = digest.digest()
@@ -257,8 +332,8 @@ def _search(
     """Digest the next `size` bytes in pieces, seek back to their start, and return the table names in them."""
     start, overlap = file.tell(), b""
     present: dict[bytes, str] = {}
-    for offset in range(0, size, _BLOCK):
-        piece = _read(file, min(size - offset, _BLOCK))
+    for offset in range(0, size, BLOCK):
+        piece = _read(file, min(size - offset, BLOCK))
         digest(piece)
         window, overlap = overlap + piece, piece[-_LONGEST_NAME:]
         if _TABLES_OF_CCF in window:
@@ -338,15 +413,15 @@ class _Reader:
             self.skip(self.number(_U64))
 
 
-def _check_positions(file: BinaryIO, size: int, expected: Sequence[int]) -> None:
-    if size != 4 * len(expected):
-        raise Damaged(f"the position table has {size} bytes, which does not match {len(expected)} entries")
-    for start in range(0, len(expected), _BLOCK):
-        part = expected[start : start + _BLOCK]
-        if part[-1] >> 32:  # CCF stores only the low 32 bits
-            part = [position & 0xFFFFFFFF for position in part]
-        if _read(file, 4 * len(part)) != struct.pack(f"<{len(part)}I", *part):
-            raise Damaged("the position table does not match the entries")
+def _check_positions(file: BinaryIO, start: int, size: int, written: int, expected: Sequence[int]) -> None:
+    """Raise an error unless the bytes from `start` to `size` are the position table."""
+    if size - start == 4 * len(expected) and is_table_prefix(file, start, size, expected):
+        return
+    if is_table_prefix(file, start, written, expected):
+        raise TornTail(f"the position table at byte {start} is cut off")
+    if size - start != 4 * len(expected):
+        raise Damaged(f"the position table has {size - start} bytes, which does not match {len(expected)} entries")
+    raise Damaged("the position table does not match the entries")
 
 
 def _read(file: BinaryIO, size: int) -> bytes:

@@ -21,7 +21,7 @@ from ccf_operator.ccf.ledger.checkpoints import (
     spread,
     verified_file,
 )
-from ccf_operator.ccf.ledger.entries import Damaged, Entry, Run, TornTail, read_entries
+from ccf_operator.ccf.ledger.entries import Damaged, Entry, Run, TornTail, is_marked_complete, read_entries
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.merkle import MerkleRoot
@@ -59,8 +59,9 @@ class Survey:
     `last_signed` is the last signature up to which the ledger is verified, which is the point that a recovery reaches.
     `last_entry` is the last entry read. `committed_end` is the last seqno in the names of the committed files.
 
-    `sound` is true if nothing is damaged or missing and no file may belong to another branch. A partial last entry from
-    a killed node is listed in `problems`, but is not damage. Each problem is a sentence.
+    `sound` is true if nothing is damaged or missing and no file may belong to another branch. An unfinished write at
+    the end of an uncommitted file is listed in `problems`, but is not damage. Each problem is a sentence. `unfinished`
+    maps each such file to the number of its whole entries.
 
     `recovery_count`, `service_key`, `service_certificate` (PEM) and `opened` describe the service at `last_signed`.
     `opened` is true if the service became Open before that signature, at `opened_at`, so clients may have used it.
@@ -84,6 +85,7 @@ class Survey:
     snapshots: Mapping[int, str] = field(default_factory=dict)
     verified: VerifiedLedger = field(default=NOTHING, compare=False)
     first_service_key: str | None = None
+    unfinished: Mapping[Path, int] = field(default_factory=dict, compare=False)
 
 
 def survey(ledgers: Sequence[Path], progress: Progress = lambda _file, _offset: None) -> Survey:
@@ -109,8 +111,8 @@ def survey_lineage(
         # The signature that should cover the skipped ones is invalid. Verify each to find where the valid part ends.
         walk = _Walk(lineage, walk.verified, _Verify.ALL)
         ended = walk.run(progress)
-    problems = [*lineage.set_aside, *lineage.undecided, *([] if ended is None else [f"{ended}."])]
-    sound = not lineage.undecided and (ended is None or isinstance(ended, TornTail))
+    problems = [*lineage.set_aside, *lineage.undecided, *walk.torn, *([] if ended is None else [f"{ended}."])]
+    sound = not lineage.undecided and ended is None
     if sound and walk.signed_seqno < lineage.committed_end:
         problems.append(
             f"The ledger is verified only up to seqno {walk.signed_seqno}, but committed files reach "
@@ -133,6 +135,7 @@ def survey_lineage(
         snapshots={one.seqno: one.digest for one in walk.state.snapshots if one.evidence_seqno <= walk.signed_seqno},
         verified=walk.verified,
         first_service_key=None if service is None else service.first_key,
+        unfinished=walk.unfinished,
     )
 
 
@@ -165,6 +168,8 @@ class _Walk:
     def __init__(self, lineage: Lineage, verified: VerifiedLedger, verify: _Verify) -> None:
         self._verify = verify
         self.has_unverified_signatures = False
+        self.torn: list[str] = []
+        self.unfinished: dict[Path, int] = {}
         self._deferred: _Signed | None = None
         self._files = [*lineage.committed, *lineage.tail]
         self._by_first: dict[int, LedgerFile] = {}
@@ -185,21 +190,21 @@ class _Walk:
         return 0 if self.last_signed is None else self.last_signed.seqno
 
     @property
+    def _next_seqno(self) -> int:
+        return 1 if self.last_entry is None else self.last_entry.seqno + 1
+
+    @property
     def verified(self) -> VerifiedLedger:
         """The committed files that were verified as intact."""
         return VerifiedLedger(
             tuple(self._read_files), tuple(self.state.snapshots), spread(self._checkpoints), self._read_at
         )
 
-    def run(self, progress: Progress) -> TornTail | Damaged | OSError | None:
-        """Read the remaining files in order. Return the error that stopped the reading, or None if there was none.
-
-        The result is TornTail only if the last file is uncommitted and ends in the middle of an entry. Any other
-        truncated file counts as Damaged.
-        """
+    def run(self, progress: Progress) -> Damaged | OSError | None:
+        """Read the remaining files in order. Return the error that stopped the reading, or None if there was none."""
         try:
             self._read_files_in_order(progress)
-        except (TornTail, Damaged, OSError) as end:
+        except (Damaged, OSError) as end:
             return end
         return None
 
@@ -209,24 +214,33 @@ class _Walk:
             progress(file, 0)
             before_reading = verified_file(file)
             try:
-                digest = self._read(file, progress)
+                read = before_reading._replace(digest=self._read(file, progress))
             except TornTail as torn:
-                kind = Damaged if file.committed or self._beyond(file.first) else TornTail
-                raise kind(f"{file.path.name} is incomplete: {torn}") from torn
+                self._accept_torn_tail(file, torn)
             except (Damaged, Unreadable, BadSignature) as damage:
                 raise Damaged(f"{file.path.name} is damaged: {damage}") from damage
-            after = following if self.last_entry is None else self.last_entry.seqno + 1
+            after = self._next_seqno
             if file.last is not None and after != file.last + 1:
                 raise Damaged(f"{file.path.name} is incomplete: it ends at seqno {after - 1}")
             if after == following:
                 break
             if file.committed:
-                self._read_files.append(before_reading._replace(digest=digest))
+                self._read_files.append(read)
                 self._set_checkpoint()
             following = after
         missing = self._beyond(following)
         if missing:
             raise Damaged(f"Entries {following} to {missing.first - 1} are missing before {missing.path.name}")
+
+    def _accept_torn_tail(self, file: LedgerFile, torn: TornTail) -> None:
+        """Record an unfinished file. Raises Damaged if it is committed, or if a gap follows it."""
+        problem = f"{file.path.name} is incomplete: {torn}"
+        if file.committed:
+            raise Damaged(problem) from torn
+        self.unfinished[file.path] = self._next_seqno - file.first
+        if (later := self._beyond(file.first)) and later.first != self._next_seqno:
+            raise Damaged(problem) from torn
+        self.torn.append(f"{problem}.")
 
     def _set_checkpoint(self) -> None:
         if self.last_signed is None or self.last_signed != self.last_entry:
@@ -247,6 +261,9 @@ class _Walk:
         if len(self._checkpoints) > _MAX_CHECKPOINTS:
             self._checkpoints = list(spread(self._checkpoints))
 
+    def _is_continued(self, file: LedgerFile) -> bool:
+        return self._next_seqno > file.first and self._next_seqno in self._by_first
+
     def _beyond(self, seqno: int) -> LedgerFile | None:
         return min((f for f in self._files if f.first > seqno), key=lambda f: f.first, default=None)
 
@@ -256,7 +273,7 @@ class _Walk:
         view = 0 if self.last_entry is None else self.last_entry.view
         with DigestingReader(file.path) as opened:
             try:
-                for read in read_entries(opened, size, _TABLES, file.first, view):
+                for read in read_entries(opened, size, _TABLES, file.first, view, committed=file.committed):
                     if isinstance(read, Run):
                         self._tree.extend(read.leaves)
                         self.last_entry = TxID(read.view, read.seqno)
@@ -267,6 +284,8 @@ class _Walk:
                 # The last signature of an uncommitted file is known only after reading stops, with or without an error.
                 self._verify_deferred()
             progress(file, size)
+            if not file.committed and self._is_continued(file) and not is_marked_complete(opened):
+                raise TornTail("the file is not marked complete, although another one follows")
             return opened.digest
 
     def _add(self, entry: Entry, file: LedgerFile) -> None:

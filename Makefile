@@ -2,18 +2,27 @@
 # and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-# SUITE=quick or SUITE=slow limits a level to the tests of `make test` or `make test-slow`.
+# SUITE=quick, slow or extended limits a level to the tests of `make test`, `make test-slow` or `make test-extended`.
 SUITE ?=
+# SLICE=n selects one slice of the extended tests. COMMIT=revision selects the slice that CI runs for that commit. The
+# slice depends only on the commit's files, so a new commit message does not change it.
+SLICES := 12
+ifeq ($(origin COMMIT),command line)
+TREE := $(or $(shell git rev-parse --quiet --verify --short=8 '$(COMMIT)^{tree}'),$(error COMMIT=$(COMMIT) is not a commit))
+SLICE := $(shell tree=$(TREE); echo $$((0x$${tree:0:8} % $(SLICES) + 1)))
+endif
+SLICING = $(if $(SLICE),-p slices --slice=$(SLICE)/$(SLICES))
 RESULTS := build/results$(if $(SUITE),/$(SUITE))
 SELECTION_quick := quick
-SELECTION_slow := not quick
+SELECTION_slow := not quick$(if $(SLICE),, and not extended)
+SELECTION_extended := extended
 SELECTION = $(SELECTION_$(SUITE))
-NOT_EXTENDED = not extended$(if $(SUITE), and $(SELECTION))
+SELECTION_OR_DEFAULT = $(or $(SELECTION),$(if $(SLICE),,not extended))
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml
 # A test that hangs prints its stack and fails, so that later levels still run. The limit allows for building Kubernetes.
 DEADLINE = -o faulthandler_timeout=$(or $(TEST_SECONDS),2400) -o faulthandler_exit_on_timeout=true
@@ -34,10 +43,19 @@ test: ## Run the quick suite: lint, types, unit tests, a short simulation, and t
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
 	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component simulation contract integration e2e
 
-test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits
+test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
+	$(if $(SLICE),@echo "This run includes slice $(SLICE) of $(SLICES) of the extended tests. To repeat it: make test-extended SLICE=$(SLICE)")
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
 	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow "simulation&" tooling contract integration e2e
 	@$(MAKE) --no-print-directory docs-site
+
+test-extended: $(STAMP) ## Run the extended tests on one CCF version. SLICE=n or COMMIT=revision selects one slice
+	@$(MAKE) --no-print-directory --jobs=2 binaries images
+	@$(LEVELS) extended contract integration e2e
+
+list-extended: $(STAMP) ## List the extended tests. SLICE=n or COMMIT=revision selects one slice
+	$(if $(SLICE),@echo "Slice $(SLICE) of $(SLICES):")
+	@set -o pipefail; $(BIN)/pytest --collect-only --quiet -m extended $(SLICING) tests/contract tests/integration e2e | grep ::
 
 # Installing packages, checking types and building images each use one CPU, so the suites run them concurrently with
 # the Go builds. A failed build is ignored here: the level that needs it builds it again and reports the error.
@@ -95,18 +113,18 @@ fuzz: $(STAMP) ## Fuzz the parsers with atheris (not in CI). TARGET=ledger selec
 	done
 
 contract: $(STAMP) ## Compare the simulator with recordings and ledgers of real CCF nodes
-	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)"
+	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)" $(SLICING)
 
 INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
 
 integration: $(STAMP) ## Test the operator against real API servers, one per CPU. CCF_VERSION=6.0.28 selects the simulated version
-	$(INTEGRATION) -m "$(NOT_EXTENDED)"
+	$(INTEGRATION) -m "$(SELECTION_OR_DEFAULT)" $(SLICING)
 
 # Keep the collection order, so that the scenarios marked `alone` run last.
 SCENARIOS = $(PYTEST) --numprocesses=$(LANES) --dist=loadgroup --no-loadscope-reorder e2e
 
 e2e: $(STAMP) ## Run the scenarios of both suites on real kubelets. SCENARIO=word filters by name. See e2e/README.md for other variables
-	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "$(NOT_EXTENDED)")
+	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "$(SELECTION_OR_DEFAULT)" $(SLICING))
 
 e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.0.28 and 7.0.24. CCF_VERSION=… selects one version
 	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \

@@ -12,6 +12,7 @@ from hypothesis.internal.constants_ast import Constants
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "component: a test in tests/unit that is too slow for `make unit`")
+    config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
     if "CCF_SOAK" not in os.environ:
         _ignore_local_constants()
 

@@ -37,7 +37,6 @@ Helm = Callable[..., str]
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "extended: only in `make e2e-all`, or by its name")
     config.addinivalue_line("markers", "runs_ccf: it starts nodes, so `make e2e-all` repeats it for each version")
 
 

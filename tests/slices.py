@@ -1,0 +1,60 @@
+"""A pytest plugin that divides the tests marked `extended` into slices, so that each CI run can include one.
+
+`--slice 3/12` deselects the extended tests of the other eleven slices, and leaves all other tests selected.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import NamedTuple
+
+import pytest
+
+
+class Slice(NamedTuple):
+    """One of `total` slices. The first has the number 1."""
+
+    number: int
+    total: int
+
+
+def parse_slice(text: str) -> Slice:
+    """Parse `NUMBER/TOTAL`. Raise UsageError if the text names no slice."""
+    number, _, total = text.partition("/")
+    if not (number.isdecimal() and total.isdecimal() and 1 <= int(number) <= int(total)):
+        raise pytest.UsageError(f"--slice: {text!r} is not NUMBER/TOTAL with a number from 1 to the total")
+    return Slice(int(number), int(total))
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if text := config.getoption("slice"):
+        parse_slice(text)  # Report a mistake once, before any worker starts.
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--slice", metavar="NUMBER/TOTAL", help="run only one slice of the extended tests")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
+    """Assign the slices before `-k` and `-m` apply, so that those options move no test to another slice."""
+    if text := config.getoption("slice"):
+        selected = parse_slice(text)
+        others = {item for item, number in assign(items, selected.total).items() if number != selected.number}
+        config.hook.pytest_deselected(items=[item for item in items if item in others])
+        items[:] = [item for item in items if item not in others]
+    return (yield)
+
+
+def assign(items: list[pytest.Item], total: int) -> dict[pytest.Item, int]:
+    """Deal the extended tests of each directory to the slices in turn. Return the slice of each test.
+
+    The scenarios that run alone take longest, so they are dealt first. This keeps the slices similar in duration.
+    """
+    extended = [item for item in items if item.get_closest_marker("extended")]
+    dealt: Counter[object] = Counter()
+    numbers = {}
+    for item in sorted(extended, key=lambda one: one.get_closest_marker("alone") is None):
+        numbers[item] = dealt[item.path.parent] % total + 1
+        dealt[item.path.parent] += 1
+    return numbers

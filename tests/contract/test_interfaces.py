@@ -8,6 +8,8 @@ import pytest
 
 from contract.sandbox import RunningNode, Sandbox, until
 
+pytestmark = pytest.mark.extended
+
 PROPOSAL = "/gov/members/proposals:create?api-version=2024-07-01"
 TO_PRIMARY = {"redirections": {"to_primary": {"kind": "NodeByRole", "target": {"role": "primary"}}}}
 

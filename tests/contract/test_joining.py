@@ -10,6 +10,8 @@ from ccf_operator.ccf.governance import gov_api
 from contract.sandbox import RunningNode, Sandbox, until
 from simulator.exits import ABORT
 
+pytestmark = pytest.mark.extended
+
 
 async def _opened(sandbox: Sandbox) -> RunningNode:
     node = await sandbox.start()

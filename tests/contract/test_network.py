@@ -13,6 +13,8 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.model.identity import load_certificate
 from contract.sandbox import RunningNode, Sandbox, until
 
+pytestmark = pytest.mark.extended
+
 CHUNK: Action = gov_api.trigger_ledger_chunk()
 
 

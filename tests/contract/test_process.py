@@ -23,6 +23,8 @@ from contract.sandbox import CONSTITUTION, Sandbox, until
 from contract.versions import DEV5
 from simulator.versions import Build
 
+pytestmark = pytest.mark.extended
+
 TESTS = Path(__file__).parents[1]
 
 

@@ -15,6 +15,8 @@ from simulator.exits import ABORT
 from simulator.faults import Faults
 from simulator.versions import Build
 
+pytestmark = pytest.mark.extended
+
 APP = FIXTURES / "app"
 
 

@@ -13,6 +13,8 @@ from ccf_operator.ccf.governance import gov_api
 from contract.sandbox import RunningNode, Sandbox, until
 from simulator import identity
 
+pytestmark = pytest.mark.extended
+
 
 async def _two(sandbox: Sandbox) -> list[RunningNode]:
     """An open service of two nodes."""

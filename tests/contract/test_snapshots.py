@@ -18,6 +18,8 @@ from contract.services import EVERY_50, another_snapshot, give_snapshots, newest
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build
 
+pytestmark = pytest.mark.extended
+
 
 def _history(sandbox: Sandbox, node: RunningNode, seqno: int) -> Path:
     """The committed chunks up to a seqno, in a directory of their own."""

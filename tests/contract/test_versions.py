@@ -26,6 +26,8 @@ from simulator import merkle, quote, snapshots
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build, LedgerSignMode
 
+pytestmark = pytest.mark.extended
+
 
 async def service_with_snapshots(sandbox: Sandbox, *features: str, **more: Any) -> RunningNode:
     """Open, with 60 transactions on top of its opening and a snapshot among them."""

@@ -95,6 +95,7 @@ async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_a_network_that_opened_before_its_members_were_asked_is_not_lost_either(world: World) -> None:
     """The operator dies as it is about to ask them; they open it without being asked, and all of it is lost."""
     await world.operator()

@@ -18,6 +18,7 @@ from integration.world.proxy import Call, Refused, Severed
 from integration.world.world import MILESTONES, World
 
 
+@pytest.mark.extended
 async def test_a_storm_of_writes_by_others_costs_time_and_nothing_else(world: World) -> None:
     """Two of three status writes are beaten by somebody else's write to the same object."""
     numbers = itertools.count()
@@ -63,6 +64,7 @@ async def test_somebody_who_annotates_the_network_without_a_pause_starves_nobody
     assert any(call.status == 409 for call in operator.proxy.calls if _writes_status(call))
 
 
+@pytest.mark.extended
 async def test_a_loss_is_found_and_mended_without_any_watch(world: World) -> None:
     """Nor any list that a watch begins with anew: all that is left are the passes that nothing wakes."""
     broken = False
@@ -98,6 +100,7 @@ async def test_watches_that_break_again_and_again_are_taken_up_again(world: Worl
     await world.watch.until("another joiner", lambda s: len(s.nodes()) == 4)
 
 
+@pytest.mark.extended
 async def test_an_api_server_that_restarts_in_the_middle_is_no_reason_to_begin_anew(world: World) -> None:
     operator = await world.operator()
     await world.open()
@@ -119,6 +122,7 @@ async def test_an_api_server_that_restarts_in_the_middle_is_no_reason_to_begin_a
     assert any(call.expired for call in operator.proxy.calls if call.watches), "the operator met no 410"
 
 
+@pytest.mark.extended
 async def test_an_etcd_that_hangs_in_the_middle_is_waited_for(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=2.0))
     operator = await world.operator()

@@ -152,6 +152,7 @@ def is_refused_because_of(status: Raw, network: str) -> bool:
     return any(one["reason"] == "NotRenderable" and network in one["message"] for one in status.get("obstacles") or [])
 
 
+@pytest.mark.extended
 async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: World) -> None:
     """Whose network has another name."""
     await world.operator()
@@ -177,6 +178,7 @@ async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: Wor
     assert "orphanedVolumes" not in (await world.api.get(f"{networks}/twin"))["status"]
 
 
+@pytest.mark.extended
 async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: World) -> None:
     """Nor are the volumes that the network has left, when somebody creates it again."""
     await world.operator()
@@ -226,6 +228,7 @@ async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: 
     await refused(NETWORK)
 
 
+@pytest.mark.extended
 async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -> None:
     world = governed
     await world.operator()
@@ -236,6 +239,7 @@ async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -
     assert TxID.parse(made["txID"]) >= TxID.parse(last.tx_id)
 
 
+@pytest.mark.extended
 async def test_rot_that_a_backup_finds_is_a_condition_of_the_network(world: World) -> None:
     operator = await world.operator()
     await world.open(snapshots=CHUNKS_OF_10, storage={"scrubInterval": "0s"})
@@ -261,6 +265,7 @@ async def test_rot_that_a_backup_finds_is_a_condition_of_the_network(world: Worl
     await verified(world, path)
 
 
+@pytest.mark.extended
 async def test_a_recovery_goes_on_where_the_cluster_knows_no_volume_snapshots(world: World) -> None:
     await world.operator()
     await world.open(1, recovery={"snapshotBefore": {"deadline": "1h"}})

@@ -136,6 +136,7 @@ async def backups(world: World, store: FaultyStore) -> Backups:
     return Backups(world, store)
 
 
+@pytest.mark.extended
 async def test_the_node_is_killed_beside_which_a_ledger_is_copied(
     world: World, store: FaultyStore, backups: Backups
 ) -> None:
@@ -150,6 +151,7 @@ async def test_the_node_is_killed_beside_which_a_ledger_is_copied(
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_a_schedule_goes_on_across_a_recovery(
     world: World, store: FaultyStore, backups: Backups, tmp_path: Path
 ) -> None:

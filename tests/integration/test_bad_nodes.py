@@ -12,6 +12,7 @@ from integration.world.world import World
 from simulator.faults import Faults
 
 
+@pytest.mark.extended
 async def test_a_survivor_that_is_slow_is_heard(world: World) -> None:
     """It never comes to the last answer before the operator's patience ends; what it has said by then counts."""
     await world.operator()
@@ -79,6 +80,7 @@ async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world:
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_a_candidate_that_never_comes_to_an_end_times_out_alone(world: World) -> None:
     """It is waited for so long only where a person is to decide, who wants to see all results."""
     await world.operator()

@@ -34,6 +34,7 @@ async def test_one_node_may_be_evicted_while_all_is_well_and_no_other_as_long_as
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_none_may_be_evicted_in_a_recovery_and_no_pod_is_ever_under_two_budgets(world: World) -> None:
     await world.operator()
     await world.open()

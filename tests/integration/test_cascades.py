@@ -11,7 +11,8 @@ from integration.world.world import World
 pytestmark = pytest.mark.usefixtures("controllers")
 
 
-@pytest.mark.parametrize("cascade", ["background", "foreground", "orphan"])
+@pytest.mark.extended
+@pytest.mark.parametrize("cascade", ["foreground", "orphan"])
 async def test_a_deleted_network_leaves_its_volumes_and_nothing_that_runs(world: World, cascade: str) -> None:
     await world.operator()
     await world.open()

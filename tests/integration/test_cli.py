@@ -176,6 +176,7 @@ async def at(
         yield Workstation(world, control_plane, keys, people, given)
 
 
+@pytest.mark.extended
 async def test_a_virtual_service_opens_only_if_the_policy_accepts_virtual(at: Workstation) -> None:
     await at.start("alice", nodes=1)
     await at.as_member("alice", "ack")
@@ -271,6 +272,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
     assert all(one["serviceStatus"] == "Open" for one in document["nodes"].values())
 
 
+@pytest.mark.extended
 async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstation) -> None:
     await at.started_and_open(*NAMES, nodes=1)
     before = at.world.certificate()
@@ -300,6 +302,7 @@ async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstati
     assert missing.code == Exit.NOT_FOUND
 
 
+@pytest.mark.extended
 async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: Workstation) -> None:
     await at.started_and_open("alice")
     not_now = await at.ccf("recovery", "approve", "bank", "--yes")
@@ -398,6 +401,7 @@ class _Keyboard(io.StringIO):
         return self.decided.wait(timeout=120)
 
 
+@pytest.mark.extended
 async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
     at: Workstation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -465,6 +469,7 @@ async def proposals(at: Workstation) -> list[dict[str, Any]]:
     return found
 
 
+@pytest.mark.extended
 async def test_volumes_whose_ledger_is_signed_with_cose_alone_are_adopted_and_opened(at: Workstation) -> None:
     world = at.world
     await at.started_and_open("alice", nodes=1, image="registry.example/ccf-simulator:7.0.24_CoseOnly", ccfVersion=None)

@@ -15,6 +15,7 @@ from integration.world.world import NETWORK, World
 KEPT = {"persistentVolumeClaim": {"claimName": "kept"}}
 
 
+@pytest.mark.extended
 async def test_recreated_backups_adopt_their_copies_and_a_corrected_restore_takes_effect(world: World) -> None:
     objects = world.path.rsplit("/", 2)[0]
     backups = f"{objects}/{labels.BACKUP_PLURAL}"

@@ -11,6 +11,7 @@ from integration.world.proxy import Call
 from integration.world.world import World
 
 
+@pytest.mark.extended
 async def test_a_pod_whose_end_nobody_can_tell_holds_no_network(world: World) -> None:
     """A machine has lost power: its pod is waited for until Kubernetes says that the machine is not ready."""
     await world.operator()
@@ -44,6 +45,7 @@ async def test_a_network_deleted_in_the_middle_of_a_recovery_goes(world: World) 
     assert not any(claim["metadata"].get("deletionTimestamp") for claim in claims["items"])
 
 
+@pytest.mark.extended
 async def test_another_s_finalizer_is_left_alone_and_holds_only_what_it_is_on(world: World) -> None:
     await world.operator()
     await world.open()
@@ -59,6 +61,7 @@ async def test_another_s_finalizer_is_left_alone_and_holds_only_what_it_is_on(wo
     assert (await world.api.get(path))["metadata"]["finalizers"] == ["example.com/mine"]
 
 
+@pytest.mark.extended
 async def test_pods_are_let_go_when_somebody_took_the_network_s_finalizer_off(world: World) -> None:
     """Then no loop is there for them any more; garbage collection deletes them, and we must not hold them.
 
@@ -84,6 +87,7 @@ async def test_pods_are_let_go_when_somebody_took_the_network_s_finalizer_off(wo
     await world.watch.until("the end of the pods", lambda s: not s.pods)
 
 
+@pytest.mark.extended
 async def test_pods_are_let_go_when_that_happened_while_no_operator_was_there(world: World) -> None:
     operator = await world.operator()
     await world.open()

@@ -56,6 +56,7 @@ async def change_suffix(world: World, suffix: str) -> str:
     return str(node_id)
 
 
+@pytest.mark.extended
 async def test_a_wrong_suffix_costs_no_quorum_and_the_right_one_replaces_the_node(
     records: dict[str, str], world: World, grant: Grant
 ) -> None:

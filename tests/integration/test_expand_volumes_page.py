@@ -94,6 +94,7 @@ def condition_of(status: dict[str, Any]) -> str | None:
     return next((str(one["reason"]) for one in found), None)
 
 
+@pytest.mark.extended
 async def test_a_refused_expansion_is_reported_and_the_network_keeps_serving(world: World) -> None:
     disks = await storage_class(world, expands=False)
     await world.operator()
@@ -108,6 +109,7 @@ async def test_a_refused_expansion_is_reported_and_the_network_keeps_serving(wor
     assert condition(world.watch, "Ready")["status"] == "True"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("refused", [True, False], ids=["a LimitRange refuses it", "the volumes do not grow"])
 async def test_a_mistyped_size_can_be_corrected(world: World, refused: bool) -> None:
     world.forbidden = list  # type: ignore[method-assign]  # The LimitRange causes these refusals, and not RBAC.

@@ -48,6 +48,7 @@ async def test_claims_deleted_in_use_take_no_ledger_along_and_the_network_comes_
     assert await ledgers_are_there(world, volumes)
 
 
+@pytest.mark.extended
 async def test_a_namespace_goes_with_a_running_network_in_it_and_rights_in_it_alone(world: World) -> None:
     """With it go the operator's rights in it; they stay as long as they are needed."""
     await world.operator()
@@ -59,6 +60,7 @@ async def test_a_namespace_goes_with_a_running_network_in_it_and_rights_in_it_al
     assert not [one for one in world.watch.statuses() if one.get("attempt")], "nothing can be made there any more"
 
 
+@pytest.mark.extended
 async def test_rights_that_are_taken_away_go_at_once(world: World) -> None:
     operator = await world.operator()
     await operator.at_rest()  # a watch that began later would be forbidden
@@ -108,6 +110,7 @@ async def ledgers_are_there(world: World, volumes: dict[str, str]) -> bool:
     return all(json.loads(path.read_bytes())["volume"] for path in held)
 
 
+@pytest.mark.extended
 async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_and_when_it_is_gone(
     world: World,
 ) -> None:
@@ -135,6 +138,7 @@ async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_an
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_a_machine_whose_node_object_goes_is_told_with_what_runs_there(world: World) -> None:
     await world.operator()
     await world.open()

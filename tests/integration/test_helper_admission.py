@@ -186,6 +186,7 @@ def test_the_api_server_validates_helper_resources(administrator, namespace, res
     assert (response.is_success, response.is_error and "helperResources" in response.text) == (valid, not valid)
 
 
+@pytest.mark.extended
 async def test_a_network_starts_and_is_backed_up_under_a_limit_range(world: World) -> None:
     item = {"type": "Container", "max": {"cpu": "1"}, "min": {"cpu": "50m"}, "maxLimitRequestRatio": {"cpu": "10"}}
     limits = {"metadata": {"name": "limits"}, "spec": {"limits": [item]}}

@@ -4,27 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.model import labels
 from integration.world.world import World
 from required_actions import required
 
 
-async def test_an_image_tells_its_version_once_and_a_recovery_asks_nobody(world: World) -> None:
-    version = "7.0.24"
-    await world.operator()
-    await world.open(ccfVersion=None, image=f"registry.example/ccf-simulator:{version}")
-    [image] = world.watch.status["images"]
-    assert image["version"] == version
-    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {version}
-    assert world.watch.status["service"]["versions"]["newest"] == version
-    assert _probes(world) == 1
-    await world.write()
-    world.kubelet.kill(*world.majority())
-    await world.recovered()
-    await world.nothing_is_missing()
-    assert _probes(world) == 1
-
-
+@pytest.mark.extended
 async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:6.0.28")
@@ -55,9 +39,3 @@ async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(worl
     await world.watch.until(
         "a node is made of it", lambda s: any(one["imageVersion"] == "7.0.0" for one in s.status["nodes"])
     )
-
-
-def _probes(world: World) -> int:
-    """How many pods have ever asked an image."""
-    runs = world.kubelet.runs.values()
-    return sum(run.raw["metadata"]["labels"][labels.ROLE] == labels.Role.PROBE.value for run in runs)

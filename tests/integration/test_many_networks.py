@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 
+import pytest
+
 from ccf_operator.kube.request_queue import AT_ONCE, MAX_LOW_PRIORITY_REQUESTS
 from integration.manifests import minimal
 from integration.world.proxy import Call
@@ -35,6 +37,7 @@ class Load:
         return ["all", *(["broken"] if "broken-" in f"{call.path} {call.query}" else [])]
 
 
+@pytest.mark.extended
 async def test_networks_that_cannot_start_do_not_starve_one_that_is_recovered(world: World) -> None:
     load = Load()
     collection = world.path.rpartition("/")[0]

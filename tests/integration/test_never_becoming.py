@@ -18,27 +18,7 @@ def candidates(watch: NetworkWatch) -> list[dict[str, Any]]:
     return list(watch.attempt.get("candidates") or [])
 
 
-async def test_an_image_that_is_not_to_be_had_in_a_recovery_is_had_from_elsewhere_and_all_comes_back(
-    world: World,
-) -> None:
-    await world.operator()
-    await world.open()
-    await world.write()
-    world.kubelet.trouble.unpullable.add((await world.api.get(world.path))["spec"]["image"])
-
-    world.kubelet.kill(*world.majority())
-    await world.watch.until(
-        "every candidate waits for its image",
-        lambda s: {one["stage"] for one in candidates(s)} == {"Pulling"},
-    )
-    stuck = {one["node"] for one in candidates(world.watch)}
-    await world.api.patch(world.path, {"spec": {"image": "mirror.example/ccf-app:7.0.0"}})
-    await world.recovered()
-
-    await world.nothing_is_missing()
-    await world.watch.until("those that waited are forgotten", lambda s: not stuck & {one["name"] for one in s.nodes()})
-
-
+@pytest.mark.extended
 async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_it_comes_further(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:

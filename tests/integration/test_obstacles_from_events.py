@@ -49,6 +49,7 @@ async def test_volumes_of_candidates_that_cannot_be_mounted_are_told_until_they_
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("controllers")
 @pytest.mark.parametrize(
     ("storage_class", "reason", "words", "remedy"),

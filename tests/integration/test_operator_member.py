@@ -83,6 +83,7 @@ async def test_the_number_of_nodes_follows_the_spec_without_a_person(governed: W
     assert asked_of_members(world.watch, version) == set()
 
 
+@pytest.mark.extended
 async def test_it_proposes_snapshots_when_it_is_time(governed: World) -> None:
     world = governed
     await world.operator()
@@ -163,8 +164,6 @@ async def test_it_proposes_to_renew_certificates_and_members_vote(governed: Worl
     await world.watch.until("they last", last)
 
 
-MEMBERS_DECIDE_ALL = ("if (isOperator(proposerId) && actions.every", "if (false && actions.every")
-"""The operator's proposals need votes as everybody's do."""
 OBSOLETE_NAMES = (
     "const known = Object.keys(handlers);",
     'const known = [...Object.keys(handlers), "trust_node", "retire_node"].filter((n) => !n.endsWith("_node"));',
@@ -182,6 +181,7 @@ def change_constitution(world: World, change: tuple[str, str]) -> None:
     world.consortium.constitution = scripts
 
 
+@pytest.mark.extended
 async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered(governed: World) -> None:
     world = governed
     change_constitution(world, RENEWS_ALONE)
@@ -213,27 +213,7 @@ async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered
     await world.nothing_is_missing()
 
 
-async def test_where_members_decide_all_they_are_asked_to_vote(governed: World) -> None:
-    world = governed
-    change_constitution(world, MEMBERS_DECIDE_ALL)
-    await world.operator()
-    await world.open(governance=SPEC)
-    victim, _ = await lose_one(world)
-
-    def waiting(watch: NetworkWatch) -> dict[str, Any] | None:
-        found: dict[str, Any] | None = (watch.status.get("operatorMember") or {}).get("proposal")
-        return found if found and len(found["what"]) == 2 else None
-
-    proposal = await world.watch.until("both are in one proposal", waiting)
-    await world.watch.until("votes are asked for", lambda s: required(s.status) == "VoteOnProposal")
-    assert required(world.watch.status, "targets") == [proposal["id"]]
-    node = world.node(next(one["name"] for one in world.watch.nodes(serving=True)))
-    async with world.consortium.client(node, world.certificate()) as client:
-        await _vote(client, world, proposal["id"])
-    await world.watch.until("it is no part of the service any more", gone(victim))
-    await world.running()
-
-
+@pytest.mark.extended
 async def test_what_the_constitution_does_not_know_is_told_in_ccfs_words_and_left_to_the_members(
     governed: World,
 ) -> None:

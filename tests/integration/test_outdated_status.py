@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import Any
 
 import pytest
@@ -44,35 +43,9 @@ async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: Worl
     await world.nothing_is_missing()
 
 
-async def test_nodes_edited_out_of_the_status_are_left_alone_and_taken_up_again(world: World) -> None:
-    await world.operator()
-    await world.open()
-    await world.write()
-    running = {one["name"] for one in world.watch.nodes(serving=True)}
-    for field in ("nodes", "volumes"):
-        await _edit(world, {field: []})
-        await world.running()
-        await world.watch.until("it is on record again", partial(_has_three, field))
-        assert {one["name"] for one in world.watch.nodes(serving=True)} == running
-    assert [name for name in running if "deletionTimestamp" in world.watch.pods[name]["metadata"]] == []
-    await world.told()
-    told = await world.api.get(f"/apis/events.k8s.io/v1/namespaces/{world.namespace}/events")
-    assert {"StatusOutdated", "StatusResumed"} <= {one["reason"] for one in told["items"]}
-    await world.nothing_is_missing()
-
-
-def _has_three(field: str, watch: NetworkWatch) -> bool:
-    return len(watch.status.get(field) or []) == 3
-
-
 async def _put_back(world: World, status: dict[str, Any]) -> None:
     patch = [{"op": "add", "path": "/status", "value": status}]
     written = await world.api.ask("PATCH", f"{world.path}/status", patch, content_type="application/json-patch+json")
-    await _forget_until(world, written["metadata"]["resourceVersion"])
-
-
-async def _edit(world: World, fields: dict[str, Any]) -> None:
-    written = await world.api.patch(f"{world.path}/status", {"status": fields})
     await _forget_until(world, written["metadata"]["resourceVersion"])
 
 

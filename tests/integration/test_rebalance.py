@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from integration.operator_member import SECRET, usable
 from integration.rollouts import complete
 from integration.world.zones import scheduled_in_zones
@@ -11,6 +13,7 @@ def reason(watch):
     return next(one["reason"] for one in watch.status["conditions"] if one["type"] == "FailureTolerant")
 
 
+@pytest.mark.extended
 async def test_a_network_notices_a_new_zone_and_rebalances_on_request(governed):
     world = governed
     async with scheduled_in_zones(world, "aabc") as spec:

@@ -223,6 +223,7 @@ async def test_a_webhook_that_is_down_is_named_and_nothing_is_called_lost_for_it
     assert not any("NothingRecovered" in str(status.get("reason")) for status in world.watch.statuses())
 
 
+@pytest.mark.extended
 async def test_ready_counts_nodes_that_get_traffic_not_those_that_were_to_get_it(world: World) -> None:
     await world.operator()
     await world.open()
@@ -273,6 +274,7 @@ async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_no
     assert not [one for one in told if "VolumeGone" in one or "VolumesMissing" in one]
 
 
+@pytest.mark.extended
 async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world: World) -> None:
     await world.operator()
     await world.open()
@@ -296,6 +298,7 @@ async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
 
 
+@pytest.mark.extended
 async def test_what_a_service_is_made_of_may_be_too_large_and_then_be_corrected(world: World) -> None:
     await world.operator()
     [named] = world.members()

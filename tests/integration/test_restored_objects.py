@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from ccf_operator.model import labels
 from integration.objects import until
 from integration.orphaned_volumes import create_again, decidable
@@ -66,6 +68,7 @@ async def test_a_running_network_whose_objects_have_lost_their_owner_takes_them_
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_what_an_earlier_network_has_left_is_taken_over_all_at_once(world: World) -> None:
     """Nothing collects garbage here: it is all still there, and owned by a network object that is not."""
     await world.operator()
@@ -92,6 +95,7 @@ async def test_what_an_earlier_network_has_left_is_taken_over_all_at_once(world:
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_all_names_that_others_have_are_named_at_once(world: World) -> None:
     path = f"/api/v1/namespaces/{world.namespace}"
     port: dict[str, Any] = {"spec": {"ports": [{"port": 80}]}}

@@ -81,6 +81,7 @@ async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -
     await world.watch.until("the node is replaced", complete)
 
 
+@pytest.mark.extended
 async def test_a_network_of_6_0_becomes_one_of_7_0_and_is_recovered(governed: World) -> None:
     world = governed
     await world.open(

@@ -43,6 +43,7 @@ async def test_every_volume_is_verified_and_what_rots_is_found(world: World) -> 
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_what_rots_on_a_volume_without_a_node_is_found(governed: World) -> None:
     world = governed
     await world.operator()

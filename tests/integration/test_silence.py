@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from required_actions import required
@@ -40,6 +42,7 @@ async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alo
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 async def test_a_wrong_cluster_domain_is_said(world: World) -> None:
     operator = await world.operator(cluster_domain="wrong.invalid")
     await world.create()

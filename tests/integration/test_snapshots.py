@@ -74,6 +74,7 @@ async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_a
         await has_all(world)
 
 
+@pytest.mark.extended
 async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, storage={"scrubInterval": "1s"}, recovery={"compareBeforeStart": "0s"})
@@ -113,6 +114,7 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
     await has_all(world)
 
 
+@pytest.mark.extended
 async def test_without_a_member_the_primary_is_asked_for_snapshots_that_are_due_by_time(world: World) -> None:
     """Its node was planned before the spec had an interval, and so makes none by itself."""
     await world.operator()
@@ -152,6 +154,7 @@ async def add_node(world: World) -> Raw:
     return new
 
 
+@pytest.mark.extended
 async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without_a_sender(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"}, storage={"scrubInterval": "1s"})
@@ -192,6 +195,7 @@ async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_i
     await has_all(world)
 
 
+@pytest.mark.extended
 async def test_a_volume_that_is_not_backfilled_yet_is_not_recovered_from_and_gets_all_afterwards(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     await world.write()

@@ -43,6 +43,7 @@ async def test_whoever_loses_the_swap_stops(world: World) -> None:
         assert went_on_after_losing(one) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("configured", [True, False], ids=["with its ConfigMap", "without"])
 async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world: World, configured: bool) -> None:
     """The first operator's order for a candidate is held up; the second recovers the network; then it arrives.
@@ -91,6 +92,7 @@ async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world
     await world.nothing_is_missing()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("method", ["GET", "PATCH"])
 async def test_clients_are_never_given_an_old_certificate_again(
     world: World, method: str, monkeypatch: pytest.MonkeyPatch

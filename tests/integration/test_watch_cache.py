@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from integration.objects import until
 from integration.steady_state import about_network, rested
@@ -43,6 +45,7 @@ async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_
     await second.proxy.until(lambda call: (call.method, call.path) == ("PATCH", service))
 
 
+@pytest.mark.extended
 async def test_a_cache_that_is_wrong_leads_to_fresh_reads_and_to_nothing_else(world: World) -> None:
     """The list that the watch of pods begins with says that the only node has ended."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from integration.operator_member import SECRET, usable
 from integration.rollouts import complete
 from integration.world.network_watch import PATIENCE
@@ -13,6 +15,7 @@ def zones_of_trusted_nodes(status):
     return sorted(one["machine"]["zone"] for one in status["nodes"] if one.get("nodeId") in trusted)
 
 
+@pytest.mark.extended
 async def test_every_step_of_several_rollouts_has_a_node_in_each_zone(governed):
     world = governed
     async with scheduled_in_zones(world, "aabbcc") as spec:

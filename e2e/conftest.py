@@ -7,7 +7,7 @@ import re
 import secrets
 import socket
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from e2e.harness.environment import Environment, NotReady, prepare
+from e2e.harness.failure_report import pytest_runtest_makereport as pytest_runtest_makereport
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network, Setting
 from e2e.harness.operator import Operator
@@ -62,8 +63,6 @@ def setting(environment: Environment, request: pytest.FixtureRequest) -> Iterato
     kubectl.run("create", "namespace", kubectl.namespace)
     kubectl.run("label", "namespace", kubectl.namespace, f"{SESSION_LABEL}={SESSION}")
     yield setting
-    if request.node.stash.get(FAILED, False):
-        _report(setting)
     setting.faults.heal()
     _begin_removal(setting.kubectl)
 
@@ -103,7 +102,7 @@ SESSION_LABEL, SESSION = "ccf.dev/e2e-session", f"h{HOST}.{os.getpid()}"
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "extended: only in `make e2e-all`, or by its name")
+    config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
     config.addinivalue_line("markers", "alone: touches what all scenarios share, so that no other may run meanwhile")
 
 
@@ -149,19 +148,6 @@ def _prepared() -> Environment | NotReady:
     return environment
 
 
-FAILED = pytest.StashKey[bool]()
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    report = yield
-    if call.when == "call":
-        item.stash[FAILED] = report.failed
-    return report
-
-
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """What scenarios have `measured`. Nothing is asserted of that: machines differ."""
     reports = [one for one in terminalreporter.getreports("passed") if one.when == "call" and one.user_properties]
@@ -202,16 +188,3 @@ def _remove(kubectl: Kubectl, namespaces: set[str]) -> None:
         within=120,
         every=1,
     )
-
-
-def _report(setting: Setting) -> None:
-    """What a person would look at first."""
-    for arguments in (
-        ("get", "ccf,pods,pvc", "--output", "wide"),
-        ("get", "ccf", "--output", "yaml"),
-        ("get", "events", "--sort-by", ".metadata.creationTimestamp"),
-    ):
-        try:
-            print(setting.kubectl.run(*arguments))
-        except Exception as problem:
-            print(f"kubectl {' '.join(arguments)}: {problem}")

@@ -25,6 +25,7 @@ def terminal(setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
         yield opened
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_a_network_is_recovered_by_hand_and_given_back(
     network: NewNetwork, operator: Operator, terminal: Terminal, tmp_path: Path

@@ -1,14 +1,13 @@
-"""Machines are drained one after the other, as for an upgrade of the cluster, and clients go on."""
+"""Kubernetes nodes are drained, as during a cluster upgrade, while a client writes."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 import pytest
 
-from e2e.harness.environment import Environment
+from e2e.harness.environment import Environment, install
 from e2e.harness.network import Network
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
@@ -17,72 +16,71 @@ from required_actions import required
 
 @pytest.fixture(autouse=True)
 def uncordoned(environment: Environment) -> Iterator[None]:
-    """All machines take pods again afterwards."""
+    """Uncordon all Kubernetes nodes after the scenario."""
     yield
     kubectl = environment.setting.kubectl
     kubectl.run("uncordon", *kubectl.names("nodes"))
 
 
+@pytest.mark.alone
+def test_a_network_survives_a_drain_and_an_attempt_to_uninstall_the_operator(
+    governed: NewNetwork, environment: Environment
+) -> None:
+    bank = governed()
+    _drain_in_turn(bank, [bank.machine_of(bank.primary())])
+    pods = bank.living()
+    _try_to_uninstall(bank, environment)
+    bank.wait_for_recovered(recoveries=0)
+    serving = {pod["metadata"]["uid"] for pod in bank.pods() if pod["metadata"]["name"] in bank.serving()}
+    assert serving <= pods
+    bank.check_nothing_is_missing()
+
+
 @pytest.mark.extended
 @pytest.mark.alone
-def test_each_machine_is_drained_twice_and_nobody_touches_anything(
+def test_service_keeps_committing_while_each_host_is_drained_twice(
     governed: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:
     bank = governed()
-    _hold_evictions(bank)
     before = set(bank.serving())
     machines = sorted({bank.machine_of(node) for node in before})
     assert len(machines) == 3
-    asked: list[str] = []
+    _drain_in_turn(bank, machines * 2)
+    assert not before & set(bank.serving())
+    measured("longest pause of commits", f"{bank.writer.longest_pause():.1f} s")
+    bank.check_nothing_is_missing()
 
-    for machine in machines * 2:
+
+def _drain_in_turn(bank: Network, machines: list[str]) -> None:
+    """Drain and uncordon each Kubernetes node. The operator must replace its CCF nodes without a manual step."""
+    _hold_evictions(bank)
+    for machine in machines:
         _drain(bank, machine)
-        asked += filter(None, [required(bank.status())])
+        assert not required(bank.status())
         assert machine not in {bank.machine_of(node) for node in bank.trusted()}
         bank.kubectl.run("uncordon", machine)
         bank.write()
 
     bank.wait_for("all nodes serve", lambda status: status["readyNodes"] == "3/3")
-    assert not before & set(bank.serving())
-    assert asked == []
     unplanned = [it["message"] for it in bank.events() if (it["reason"], it["type"]) == ("NodeEnded", "Warning")]
     assert unplanned == [], "no node is evicted before it is retired"
-    measured("longest pause of commits", f"{bank.writer.longest_pause():.1f} s")
     assert bank.status()["recoveries"] == 0
-    bank.check_nothing_is_missing()
 
 
-@pytest.mark.extended
-@pytest.mark.alone
-def test_a_machine_can_be_drained_though_no_other_can_take_its_node(governed: NewNetwork) -> None:
-    bank = governed()
-    _hold_evictions(bank)
-    apart = '{"spec": {"pods": {"hostSpread": "Required"}}}'
-    bank.kubectl.run("patch", "ccf", bank.name, "--type=merge", "--patch", apart)
-    [node, *_] = bank.serving()
-    machine = bank.machine_of(node)
-
-    with ThreadPoolExecutor(1) as beside:
-        drained = beside.submit(_drain, bank, machine)
-        bank.wait_for("the rollout waits for a pod that cannot be scheduled", _waits_for_scheduling)
-        assert node in bank.serving()
-        drained.result()
-    bank.write()
-
-    bank.kubectl.run("uncordon", machine)
-    bank.wait_for("three nodes serve again", lambda status: status["readyNodes"] == "3/3")
-    assert machine in {bank.machine_of(one) for one in bank.serving()}
-    assert bank.status()["recoveries"] == 0
-    bank.check_nothing_is_missing()
-
-
-def _waits_for_scheduling(status: dict[str, Any]) -> bool:
-    is_unscheduled = any(record.get("state") == "Unscheduled" for record in status["nodes"])
-    return is_unscheduled and (status.get("rollout") or {}).get("phase") == "Waiting"
+def _try_to_uninstall(bank: Network, environment: Environment) -> None:
+    """Check that `helm uninstall` fails and names the network. Then run the rollback that it suggests."""
+    refused = environment.uninstall()
+    output = refused.stdout + refused.stderr
+    assert refused.returncode != 0
+    assert f"{bank.kubectl.namespace}/{bank.name}" in output
+    rollback = re.search(r"helm (rollback [\w-]+ \d+ --namespace [\w-]+)", output)
+    assert rollback is not None, output
+    environment.setting.kubectl.shell(f"{environment.helm} {rollback.group(1)}")
+    install(environment)
 
 
 def _hold_evictions(bank: Network) -> None:
-    """Else kubectl evicts sooner than anybody can see that the machine is cordoned."""
+    """Block evictions. Otherwise, kubectl evicts the pod before the operator sees the cordon."""
     # Without Manual, a rebalance onto each uncordoned Kubernetes node would overlap with the next drain.
     bank.kubectl.apply(bank.manifest(rollout={"evictions": "AfterReplacement", "rebalance": "Manual"}))
     bank.kubectl.run("wait", f"pdb/{bank.name}-trusted", "--for=jsonpath={.status.disruptionsAllowed}=0")

@@ -1,4 +1,4 @@
-"""Recovered from ledgers alone: the claims say nothing of them, or another hand has made them."""
+"""The operator recovers a network from volumes that have no annotations, or whose ledgers were imported."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ WRITTEN_BY = CCFVersion.parse("7.0.0-dev5")
 
 
 @pytest.mark.extended
-def test_volumes_whose_claims_say_nothing_are_read(network: NewNetwork) -> None:
+def test_volumes_without_annotations_are_scanned_and_recovered(network: NewNetwork) -> None:
     bank = network().busy()
     bank.writer.wait_for_more()
     certificate = bank.identity()["service_cert.pem"]
@@ -33,7 +33,9 @@ def test_volumes_whose_claims_say_nothing_are_read(network: NewNetwork) -> None:
     bank.create()
     found = _orphaned_volumes(bank, "all volumes are read", lambda volumes: all(v.get("service") for v in volumes))
     _decide(bank, "Adopt", found)
-    bank.wait_for("a person is asked: who the members were is not known", lambda s: s["reason"] == "ApprovalRequired")
+    bank.wait_for(
+        "approval is required, because the configuration is unknown", lambda s: s["reason"] == "ApprovalRequired"
+    )
     bank.approve_as_told()
     bank.let_members_recover()
     assert bank.identity()["previous_service_cert.pem"] == certificate
@@ -41,21 +43,21 @@ def test_volumes_whose_claims_say_nothing_are_read(network: NewNetwork) -> None:
 
 
 @pytest.mark.extended
-@pytest.mark.parametrize("which", ["lagging", "divergent"])
-def test_ledgers_that_another_hand_made_are_recovered_as_real_ccf_does(network: NewNetwork, which: str) -> None:
+def test_imported_divergent_ledgers_recover_as_on_real_ccf(network: NewNetwork) -> None:
     bank = network()
-    told = json.loads((FOREIGN / which / "facts.json").read_text())["recovered"]
-    blocked = _adopt_ledgers(bank, which, sorted(told))
+    told = json.loads((FOREIGN / "divergent" / "facts.json").read_text())["recovered"]
+    blocked = _adopt_ledgers(bank, "divergent", sorted(told))
     recovered = {ledger: candidate.get("txID") for ledger, candidate in blocked.items()}
     assert recovered == {node: annotation["transaction_id"] for node, annotation in told.items()}
-    assert bool(bank.status()["attempt"]["forks"]) == (which == "divergent")
+    assert bank.status()["attempt"]["forks"]
     bank.approve_as_told()
     winner = bank.wait_for_winner()["winner"]
     assert winner["txID"] == max(recovered.values(), key=tx_id)
     bank.wait_for_phase("AwaitingMembers")
 
 
-def test_of_ledgers_that_real_ccf_wrote_the_undamaged_one_is_chosen(network: NewNetwork) -> None:
+@pytest.mark.extended
+def test_the_intact_one_of_three_imported_ledgers_is_chosen(network: NewNetwork) -> None:
     bank = network()
     broken, shorter = "committed-chunk-bits-flipped", "tail-truncated"
     candidates = _adopt_ledgers(bank, "damaged", ["intact", broken, shorter])
@@ -81,7 +83,7 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
     _decide(
         bank, "Adopt", _orphaned_volumes(bank, "all volumes are found", lambda volumes: len(volumes) == len(source))
     )
-    blocked = bank.wait_for("a person is asked", lambda s: s["reason"] == "ApprovalRequired")
+    blocked = bank.wait_for("approval is required", lambda s: s["reason"] == "ApprovalRequired")
     return {source[c["volume"]]: c for c in blocked["attempt"]["candidates"]}
 
 

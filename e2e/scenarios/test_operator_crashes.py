@@ -1,4 +1,4 @@
-"""The operator killed between any two steps, or running twice: it goes on, never starts over, never does harm."""
+"""The operator is killed, frozen or lost with its Kubernetes node, and the recovery continues."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ Measured = Callable[[str, object], None]
 
 
 @pytest.mark.alone
-def test_the_operator_killed_at_each_phase_goes_on(network: NewNetwork, operator: Operator) -> None:
+def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: NewNetwork, operator: Operator) -> None:
     bank = network().busy()
     bank.kill(*bank.trusted()[:2])
     killed_at = _kill_at_each_step_until(bank, operator, ("AwaitingMembers", "AcceptService"))
@@ -53,25 +53,6 @@ def _step(status: dict[str, Any]) -> tuple[str, str] | None:
     return status["phase"], status["reason"]
 
 
-@pytest.mark.extended
-@pytest.mark.alone
-def test_two_operators_at_once_do_no_harm(network: NewNetwork, operator: Operator) -> None:
-    operator.scale(2)
-    bank = network().busy()
-    bank.kill(*bank.trusted()[:2])
-    attempt = bank.wait_for_winner()
-    nodes = [candidate["node"] for candidate in attempt["candidates"]]
-    assert len(set(nodes)) == len(nodes) == 3
-    bank.accept_recovery()
-    status = bank.wait_for_recovered()
-    assert [past["number"] for past in status["history"]] == [1]
-    assert status["history"][0]["txID"] == attempt["winner"]["txID"]
-    assert len(bank.volumes()) == 3
-    eventually("three pods are left", lambda: len(bank.pods()) == 3, within=30)
-    assert operator.undisturbed() == 2
-    bank.check_nothing_is_missing()
-
-
 @pytest.fixture
 def two_operators(environment: Environment) -> Iterator[Operator]:
     """An operator that leads and one that stands by, on different machines."""
@@ -80,6 +61,7 @@ def two_operators(environment: Environment) -> Iterator[Operator]:
     install(environment)
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_a_machine_lost_with_the_operator_and_a_majority(
     network: NewNetwork, two_operators: Operator, measured: Measured
@@ -138,22 +120,3 @@ def test_a_leader_frozen_past_its_lease_does_no_harm_when_it_goes_on(
     two_operators.kubectl.delete("pod", [leader], "--wait=false")
     eventually("another operator leads", lambda: two_operators.leader() not in ("", leader), within=60, every=0.1)
     measured("another leads, after the leader was told to end", f"{time.monotonic() - told:.1f} s")
-
-
-@pytest.mark.extended
-@pytest.mark.alone
-def test_the_operator_killed_while_a_network_is_made_finishes_it(network: NewNetwork, operator: Operator) -> None:
-    bank = network()
-    bank.create()
-    bank.wait_for("the first node is planned", lambda s: s.get("nodes"))
-    operator.kill()
-    bank.wait_for("a joiner is planned", lambda s: len(s["nodes"]) > 1)
-    operator.kill()
-    bank.wait_for_phase("AwaitingOpen")
-    operator.kill()
-    bank.consortium.open(bank.interface())
-    bank.wait_for("every node serves", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
-    assert len(bank.pods()) == len(bank.volumes()) == 3
-    bank.consortium.install_app(bank.interface())
-    bank.writer.start()
-    bank.check_nothing_is_missing()

@@ -1,4 +1,4 @@
-"""The operator as a member of the consortium: what nodes need is decided without a person; members vote on the rest."""
+"""The operator has its own member, which replaces nodes without a vote and leaves the opening to the members."""
 
 from __future__ import annotations
 
@@ -13,31 +13,27 @@ from e2e.harness.waiting import eventually
 from required_actions import required
 
 
-def test_a_dead_node_is_replaced_and_nobody_touches_anything(governed: NewNetwork) -> None:
+@pytest.mark.extended
+def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered_service(governed: NewNetwork) -> None:
     bank = governed()
     victim = next(name for name in bank.trusted() if name != bank.primary())
     asked: list[str] = []
 
     bank.kill(victim)
 
-    def whole() -> dict[str, Any] | None:
+    def is_replaced() -> dict[str, Any] | None:
         status = bank.status()
         asked.extend(filter(None, [required(status)]))
         gone = victim not in [record["name"] for record in status["nodes"] if not record.get("ended")]
         ready = status["phase"] == "Running" and status["readyNodes"] == "3/3"
         return status if gone and ready else None
 
-    eventually("three nodes serve again", whole, within=90)
+    eventually("three nodes serve again", is_replaced, within=90)
     assert victim not in bank.serving()
-    bank.wait_for("the newcomer has caught up", lambda s: sum("joinedAt" in one for one in s["nodes"]) == 3)
+    bank.wait_for("the new node has caught up", lambda s: sum("joinedAt" in one for one in s["nodes"]) == 3)
     assert asked == []
     bank.write()
-    bank.check_nothing_is_missing()
 
-
-@pytest.mark.extended
-def test_the_operator_proposes_the_opening_of_what_it_recovered_and_members_vote(governed: NewNetwork) -> None:
-    bank = governed()
     bank.kill(*bank.trusted()[:2])
 
     def proposed(status: dict[str, Any]) -> bool:

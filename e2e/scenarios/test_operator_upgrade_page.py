@@ -21,14 +21,12 @@ from terminal import Terminal
 NewNetwork = Callable[..., Network]
 
 KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
-"""In place of the curve that scenarios choose: an earlier definition has no such field, and kubectl refuses it."""
+"""Replaces the curve that scenarios choose, because the CRDs of the older releases have no such field."""
 
-UPGRADE_PAGES = {
-    "7e05a18": "how-to/back-up-and-upgrade.md",
-    "b6311d00": "how-to/upgrade-the-operator.md",
-    "3a9ebfb9": "operate/upgrade-the-operator.md",
-}
-"""The released commits, oldest first, and the page on which each documents the upgrade of the operator."""
+LATEST_RELEASE = "3a9ebfb9"
+
+UPGRADE_PAGES = {"7e05a18": "how-to/back-up-and-upgrade.md", "b6311d00": "how-to/upgrade-the-operator.md"}
+"""The older releases, and the page on which each documents the upgrade of the operator."""
 
 ITS_CCF = "7.0.0-dev5"
 """A CCF release that every released operator supports."""
@@ -44,51 +42,42 @@ def unpack(release: str, directory: Path) -> Path:
 
 
 @pytest.fixture
-def earlier(tmp_path: Path) -> Path:
-    """The checkout that `EARLIER_OPERATOR` names, or the latest release. With any other CCF, this checkout."""
-    if named := os.environ.get("EARLIER_OPERATOR"):
-        return Path(named)
-    if os.environ.get("CCF_IMAGE") or os.environ.get("CCF_VERSION") not in (None, "", ITS_CCF):
-        return ROOT
-    return unpack([*UPGRADE_PAGES][-1], tmp_path)
-
-
-@pytest.fixture
-def earlier_spec(earlier: Path) -> dict[str, Any]:
-    """A spec that the earlier operator accepts, with a CCF release that it knows."""
-    if earlier == ROOT or os.environ.get("EARLIER_OPERATOR"):
-        return KNOWN_TO_EARLIER
-    return {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
-
-
-@pytest.fixture
 def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
     if not isinstance(setting.faults, OwnCluster):
-        pytest.skip("an image goes by two names on the project's own cluster only")
+        pytest.skip("only the local test cluster can build and load the image of a release")
     with open_terminal(setting, tmp_path) as opened:
         opened.run(f"PATH={Path(environment.helm).parent}:$PATH; ln -s {ROOT / 'charts'} charts")
+        opened.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
         yield opened
 
 
-@pytest.mark.extended
 @pytest.mark.alone
-def test_the_operator_is_upgraded_in_the_middle_of_a_recovery(
-    network: NewNetwork, environment: Environment, terminal: Terminal, earlier: Path, earlier_spec
+def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recovery(
+    network: NewNetwork, environment: Environment, terminal: Terminal, tmp_path: Path
 ) -> None:
     page = Reading("operate/upgrade-the-operator.md", __file__)
-    terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
+    named = os.environ.get("EARLIER_OPERATOR")
+    checkout, spec = (Path(named), KNOWN_TO_EARLIER) if named else (unpack(LATEST_RELEASE, tmp_path), {})
+    bank, recovering = network(spec=spec), network(name="mill", nodes=1, spec=spec)
     try:
-        install_checkout(environment, earlier)
-        bank = network(spec=earlier_spec).busy()
-        bank.kill(*bank.trusted()[:2])
-        chosen = bank.wait_for_winner()
-        assert "bank" in terminal.follow(page.section("Upgrade the release"), within=300)
-        [only] = bank.let_members_recover()["history"]
+        install_checkout(environment, checkout)
+        recovering.create()
+        bank.busy()
+        recovering.open().write()
+        recovering.kill(*recovering.trusted())
+        chosen = recovering.wait_for_winner()
+        pods = bank.uids()
+
+        assert bank.name in terminal.follow(page.section("Upgrade the release"), within=300)
+        page.finish()
+
+        [attempt] = recovering.let_members_recover()["history"]
+        assert (attempt["number"], attempt["winnerVolume"]) == (chosen["number"], chosen["winner"]["volume"])
+        assert recovering.missing() == []
+        check_upgraded_without_restarts(bank, environment, pods)
+        replace_a_node_and_recover(bank, pods)
     finally:
         install(environment)
-    assert (only["number"], only["winnerVolume"]) == (chosen["number"], chosen["winner"]["volume"])
-    bank.check_nothing_is_missing()
-    page.finish()
 
 
 @pytest.mark.extended
@@ -103,7 +92,6 @@ def test_a_release_is_upgraded_by_its_own_documented_command(
     checkout = unpack(release, tmp_path)
     page = (checkout / "docs" / UPGRADE_PAGES[release]).read_text()
     [upgrade] = re.findall(r"(?m)^ *helm upgrade .*image\.tag=\$TAG.*$", page)
-    terminal.run(f"export TAG={environment.operator_image.rpartition(':')[2]}")
     spec = {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
     try:
         install_checkout(environment, checkout, tag=release)
@@ -111,18 +99,22 @@ def test_a_release_is_upgraded_by_its_own_documented_command(
         bank = network(spec=spec).busy()
         pods = bank.uids()
         terminal.run(upgrade, within=300)
-        bank.wait_for(
-            "the new operator has reconciled every node",
-            lambda status: all(node.get("serving") and node.get("ccfVersion") for node in status["nodes"]),
-        )
-        operators = environment.operator.kubectl.list("deployments")
-        images = {one["image"] for it in operators for one in it["spec"]["template"]["spec"]["containers"]}
-        assert images == {environment.operator_image}
-        bank.writer.wait_for_more()
-        assert bank.uids() == pods
+        check_upgraded_without_restarts(bank, environment, pods)
         replace_a_node_and_recover(bank, pods)
     finally:
         install(environment)
+
+
+def check_upgraded_without_restarts(bank: Network, environment: Environment, pods: set[str]) -> None:
+    bank.wait_for(
+        "the new operator has reconciled every node",
+        lambda status: all(node.get("serving") and node.get("ccfVersion") for node in status["nodes"]),
+    )
+    operators = environment.operator.kubectl.list("deployments")
+    images = {one["image"] for it in operators for one in it["spec"]["template"]["spec"]["containers"]}
+    assert images == {environment.operator_image}
+    bank.writer.wait_for_more()
+    assert bank.uids() == pods
 
 
 def replace_a_node_and_recover(bank: Network, pods: set[str]) -> None:

@@ -11,8 +11,9 @@ from e2e.harness.environment import simulator_image
 from e2e.harness.network import Network
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(bool(os.environ.get("CCF_IMAGE") or os.environ.get("CCF_VERSION")), reason="one CCF was asked for")
-@pytest.mark.parametrize("version", [pytest.param("6.0.28", marks=pytest.mark.extended), "7.0.0-dev7"])
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.0-dev7"])
 def test_a_network_of_each_release_is_recovered(network: Callable[..., Network], version: str) -> None:
     bank = network(spec={"image": simulator_image(version)}).busy()
     bank.kill(*bank.trusted()[:2])

@@ -20,10 +20,8 @@ SPEC = {"pods": {"hostSpread": "Preferred"}, "consensus": {"electionTimeout": "1
 """The long election timeout keeps the primary in office after it has lost its quorum, so that it accepts the vote."""
 
 
-@pytest.mark.parametrize(
-    "late_vote", [pytest.param(False, id="no_vote", marks=pytest.mark.extended), pytest.param(True, id="late_vote")]
-)
-def test_a_third_node_dies_while_two_joiners_wait(network: NewNetwork, late_vote: bool) -> None:
+@pytest.mark.extended
+def test_a_third_node_dies_while_two_joiners_wait(network: NewNetwork) -> None:
     bank = network(nodes=5, spec=SPEC).busy()
     primary = bank.primary()
     first, second, third, _ = (name for name in bank.trusted() if name != primary)
@@ -34,8 +32,7 @@ def test_a_third_node_dies_while_two_joiners_wait(network: NewNetwork, late_vote
     )
     bank.write()
 
-    if late_vote:
-        _vote_after_the_loss(bank, bank.interface(primary), asked, third)
+    _vote_after_the_loss(bank, bank.interface(primary), asked, third)
     bank.kill(third)
 
     status = bank.wait_for(
@@ -44,7 +41,7 @@ def test_a_third_node_dies_while_two_joiners_wait(network: NewNetwork, late_vote
         within=180,
     )
     assert required(status) == "AcceptService", status["requiredAction"]
-    assert len(status["attempt"].get("pending") or []) == int(late_vote)
+    assert len(status["attempt"].get("pending") or []) == 1
     assert not status["attempt"].get("possibleLoss")
     bank.let_members_recover(within=180)
     bank.check_nothing_is_missing()

@@ -97,7 +97,7 @@ def _offer_a_fork(bank: Network, winner: dict[str, Any]) -> None:
     for name in ("nodeName", "affinity", "serviceAccount"):
         spec.pop(name, None)
     current = next(m["subPath"] for m in spec["containers"][0]["volumeMounts"] if "subPath" in m)
-    [stage] = spec["initContainers"]
+    [stage] = spec["initContainers"] = [one for one in spec["initContainers"] if one["name"] == "stage"]
     copied = (
         f"cd /volume && mkdir -p {current}/history {current}/ledger {current}/snapshots && "
         f"cp -L /copy/* {current}/history/ && cp -L /copy/* {current}/ledger/ && rm -f {current}/ledger/*.committed"

@@ -75,6 +75,11 @@ class NodeRow:
     published: Annotated[OrEmpty[_PublishedAddress], key("rpc_interfaces")] = field(default_factory=dict)
 
     @property
+    def host(self) -> str:
+        """The published host name or IP address, without the port."""
+        return next((address.rpartition(":")[0] for address in self.published.values()), "")
+
+    @property
     def node_name(self) -> str:
         """The first label of the published host name. For the operator's nodes, this is the name of the pod."""
         return next((address.partition(".")[0] for address in self.published.values()), "")

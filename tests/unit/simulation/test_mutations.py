@@ -1621,6 +1621,15 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        32,
+        "every node without a record counts as the network's own",
+        "domain.membership.ownership.is_own_node",
+        _yes,
+        UnitTest(
+            "simulation.test_foreign_nodes", "test_the_operator_member_withdraws_its_proposal_to_remove_a_foreign_node"
+        ),
+    ),
+    Mutation(
         31,
         "members reach the winner before they are asked",
         "domain.governance.endpoint.service_for_members",
@@ -1648,8 +1657,8 @@ def test_every_rule_is_broken_at_least_once_and_checked() -> None:
 def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
     """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
     somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long; 28 has its
-    own histories, with faulty endpoints, and 29 has its own, with zones."""
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29} == RULES
+    own histories, with faulty endpoints, 29 has its own, with zones, and 32 has its own, with foreign nodes."""
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32} == RULES
 
 
 def test_there_is_no_way_to_delete_a_volume() -> None:

@@ -308,7 +308,8 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
         return None
     if context.status.service.opened_at is None:
         return _WantedProposal(observed.primary, observed.key)
-    healthy = context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) and observed.is_open()
+    is_open = observed.is_open(assumed_ready=observed.foreign_followers)
+    healthy = context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) and is_open
     if not healthy or len(observed.configs) != 1 or context.status.start is not None:
         return None
     now = current_membership(context, observed)

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.model import names
+from ccf_operator.domain.membership.ownership import is_own_node
 
 ROWS_WORTH_A_VOTE = 5
 """Members are asked to remove rows only in batches, because a few rows do no harm."""
@@ -22,8 +22,8 @@ ROWS_WORTH_A_VOTE = 5
 
 def abandoned_rows(status: NetworkStatus, network: str, uid: str, rows: Iterable[NodeRow]) -> tuple[str, ...]:
     """Return the node ids of Pending rows whose joiner the operator created and knows to have terminated."""
-    pending = (row for row in rows if row.status == NodeStatus.PENDING)
-    return tuple(sorted(row.node_id for row in pending if _has_terminated(status, network, uid, row.node_name)))
+    pending = (row for row in rows if row.status == NodeStatus.PENDING and is_own_node(status, network, uid, row))
+    return tuple(sorted(row.node_id for row in pending if _has_terminated(status, row)))
 
 
 def rows_for_members(abandoned: tuple[str, ...]) -> tuple[str, ...]:
@@ -31,12 +31,10 @@ def rows_for_members(abandoned: tuple[str, ...]) -> tuple[str, ...]:
     return abandoned if len(abandoned) >= ROWS_WORTH_A_VOTE else ()
 
 
-def _has_terminated(status: NetworkStatus, network: str, uid: str, name: str) -> bool:
-    """Return whether the node with this name was created by this network and is known to have terminated.
+def _has_terminated(status: NetworkStatus, row: NodeRow) -> bool:
+    """Return whether one of this network's nodes is known to have terminated.
 
-    A node's record is dropped only after the node has terminated, so a name that was used but has no record counts too.
+    A node's record is dropped only after the node has terminated, so a node without a record counts too.
     """
-    if (record := status.node(name)) is not None:
-        return record.ended is not None
-    number = names.node_counter(name, network, uid)
-    return number is not None and number < status.counters.next_node
+    record = status.by_node_id(row.node_id) or status.node(row.node_name)
+    return record is None or record.ended is not None

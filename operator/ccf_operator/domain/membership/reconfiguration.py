@@ -27,7 +27,8 @@ class Membership:
     `trusted` is the only active configuration. `ended` nodes are proven terminated. `following` nodes report that they
     follow `primary`, which is included. `behind` nodes lack some committed transactions. `incomplete` nodes lack part
     of the ledger on their volumes. `disrupted` nodes are about to be terminated by Kubernetes. `copying` nodes copy a
-    long ledger from the beginning, or will once they are trusted.
+    long ledger from the beginning, or will once they are trusted. `foreign` nodes were not created by this network.
+    They count toward the quorum, but not toward the wanted number of nodes.
     """
 
     trusted: Set[str]
@@ -38,6 +39,7 @@ class Membership:
     incomplete: Set[str] = frozenset()
     disrupted: Set[str] = frozenset()
     copying: Set[str] = frozenset()
+    foreign: Set[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -64,10 +66,12 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
     service is too small to have a quorum without the old node, or if the old node is the new node's join target. A
     joiner never contacts another node than its join target, which is the primary. It is therefore not trusted first
     while Kubernetes is about to terminate the primary.
+
+    No step is safe while a foreign node is trusted. It could succeed the primary, and the operator cannot query it.
     """
     old = [node for node in of.old if node in now.trusted]
     settled = now.trusted <= now.following - now.ended and now.trusted <= of.caught_up
-    if not old or not settled:
+    if not old or not settled or now.foreign:
         return NodeChange()
     if len(now.trusted) == wanted + 1:
         return NodeChange(remove=(old[0],)) if _can_do_without(now, old[0], wanted) else NodeChange()
@@ -81,9 +85,9 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
 
 
 def _can_do_without(now: Membership, leaving: str, size: int) -> bool:
-    """Return whether the remaining up-to-date nodes are a majority of `size`, and one of them has a complete ledger."""
+    """Return whether the remaining up-to-date nodes are a majority of `size`, and an own one has a complete ledger."""
     staying = (now.following & now.trusted) - now.behind - now.disrupted - {leaving}
-    return len(staying) >= majority(size) and bool(staying - now.incomplete)
+    return len(staying) >= majority(size) and bool(staying - now.incomplete - now.foreign)
 
 
 def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], wanted: int) -> NodeChange:
@@ -93,6 +97,7 @@ def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], w
     nodes are removed first, all together. Joiners are trusted in the same step or later, and live nodes are removed one
     at a time.
     """
+    wanted += len(now.foreign)
     gone = now.trusted & now.ended
     staying = now.trusted - gone
     joiners = joiners_in_turn(joiners, now.trusted, now.copying)

@@ -21,13 +21,14 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.ledger_history import copying_joiners
+from ccf_operator.domain.membership.ownership import UnrecordedNodes
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement, joiners_in_turn
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
-from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
+from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 
 
 @dataclass(frozen=True)
@@ -80,7 +81,8 @@ def scale(
     trusted, certificate = observed.trusted, context.status.service.certificate
     assert certificate is not None
     living = [node for node in trusted if (r := context.status.by_node_id(node)) is not None and r.ended is None]
-    unknown = sum(context.status.by_node_id(node) is None for node in trusted)
+    unrecorded = unrecorded_nodes(context, observed)
+    unknown = len(unrecorded.own | unrecorded.unidentified)
     there = len(living) + unknown
     untried = [r for r in joiners if _is_untried(context, r)]
     missing = context.spec.nodes - there - (len(joiners) - len(untried))
@@ -147,23 +149,29 @@ def membership_changes(
     ]
     # Keep at least one node with a complete ledger in addition to the incomplete ones.
     staying = max(context.spec.nodes, len(_incomplete(context.status, trusted)) + 1)
-    too_many = max(0, len(trusted) - len(dead) - staying)
-    spare = tuple(_spare(context, observed, trusted))
+    unrecorded = unrecorded_nodes(context, observed)
+    # The responding nodes that stay must outnumber the unresponsive foreign nodes, or they are no quorum.
+    responding = len(unrecorded.foreign.keys() & observed.foreign_followers)
+    unresponsive = len(unrecorded.foreign) - responding
+    staying = max(staying, unresponsive - responding + 1)
+    # The number of the network's own nodes is unknown while a node is unidentified, so no live node is spare.
+    spare = () if unrecorded.unidentified else tuple(_spare(context, observed, unrecorded))
+    too_many = max(0, len(trusted) - len(unrecorded.foreign) - len(dead) - staying) if spare else 0
     abandoned = abandoned_rows(context.status, context.name, context.uid, leader.nodes)
     return MembershipChanges(trust, tuple(dead), spare, too_many, waiting, abandoned=abandoned)
 
 
-def _spare(context: ReadOnlyContext, observed: ServiceView, trusted: frozenset[str]) -> list[str]:
+def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: UnrecordedNodes) -> list[str]:
     """Return the removable nodes that are not known to have terminated, in order of preference, without the primary.
 
     A node whose removal the operator member has proposed stays first, so that members are not asked about a different
-    node in each reconcile. Next come nodes without a known pod and then unresponsive nodes. Either may have failed
+    node in each reconcile. Next come own nodes without a known pod and then unresponsive nodes. Either may have failed
     unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, then
-    the nodes in crowded zones, and then the newest nodes.
+    the nodes in crowded zones, and then the newest nodes. A foreign node is never removable.
     """
-    proposed = proposed_by_operator_member(context.observation)
+    trusted, proposed = observed.trusted, proposed_by_operator_member(context.observation)
     incomplete = _incomplete(context.status, trusted)
-    removable = {node: (True, False, context.now, node) for node in trusted if context.status.by_node_id(node) is None}
+    removable = {node: (True, False, context.now, node) for node in unrecorded.own}
     removable |= {
         record.node_id: (
             record.name not in observed.answers,
@@ -209,6 +217,7 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
             node for node in trusted if (r := context.status.by_node_id(node)) and disruption_of(r, context.pod(r))
         ),
         copying=copying_joiners(context, leader, trusted),
+        foreign=frozenset(unrecorded_nodes(context, observed).foreign),
     )
 
 
@@ -241,7 +250,7 @@ def _following(observed: ServiceView, leader: NodeAnswers) -> frozenset[str]:
     """Return the nodes that currently report that they follow the primary in its view, including the primary."""
     assert leader.consensus is not None
     opinion = (leader.node_id, leader.consensus.view)
-    return frozenset(
+    return observed.foreign_followers.union(
         answers.node_id
         for answers in observed.answers.values()
         if answers.node_id is not None

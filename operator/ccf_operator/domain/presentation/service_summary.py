@@ -37,7 +37,7 @@ from ccf_operator.domain.presentation.silent_nodes_advice import (
     start_recovery,
 )
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.plurals import counted
@@ -78,11 +78,10 @@ def nodes_ended(
 
 
 def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
-    """Report unresponsive nodes, including those without a known pod, which can happen after the status was lost."""
+    """Report unresponsive nodes, including own nodes without a known pod, as after the status was lost."""
     status = context.status
     advice = advise_on_degraded_service(context, service)
-    nodes = status.configuration.nodes if status.configuration else []
-    if unknown := [node for node in nodes if status.by_node_id(node) is None]:
+    if unknown := sorted(unrecorded_nodes(context, service).own):
         remove = _list_actions(
             f"The operator knows no pod for {counted(len(unknown), 'node')} of the service. If you are sure that "
             "no such node is running anywhere, ask the members to propose:",

@@ -35,7 +35,7 @@ from ccf_operator.domain.presentation.network_advice import (
     check_operator_network,
 )
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, has_lost_majority
-from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes
+from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
@@ -43,6 +43,7 @@ from ccf_operator.domain.quorum.unheard_by_primary import (
     nodes_without_primary,
 )
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.names import NODE_PORT
 
 
 def describe_problems(
@@ -110,6 +111,9 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView) ->
         return optional(wait)
     if blocked := _blocked_nodes(context, observed):
         return _end_blocked(context, blocked)
+    followed = {testimony.primary for testimony in observed.testimonies()}
+    if primaries := [node for node in unrecorded_nodes(context, observed).foreign if node in followed]:
+        return _move_foreign_primary(context, primaries[0])
     starting = [
         record
         for record in service_joiners(context.status)
@@ -174,6 +178,16 @@ def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
     return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 
 
+def _move_foreign_primary(context: ReadOnlyContext, node: str) -> Message:
+    title = context.status.node_title(node)
+    step = Step(
+        f"The nodes follow the foreign {title} as their primary, so clients can probably use the service. The operator "
+        "cannot query a foreign node, and does not add or replace nodes until one of its own is the primary. Do not "
+        "start a recovery. If the foreign node is no longer needed, ask the members to remove it."
+    )
+    return for_person(ActionKind.FIX_NETWORK, step, targets=[title])
+
+
 def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
     states = " ".join(f"Node {record.name} has not started. {describe_state(record.state)}" for record in found)
@@ -211,7 +225,18 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
         *((*check_node_network(context.observation), _replace_disconnected(context, unheard[0])) if unheard else ()),
     ]
-    return _require_checks(steps, maybe_lost, [*living, *unheard]) if steps else None
+    return _require_checks(steps, maybe_lost, [*living, *unheard]) if steps else _check_foreign_nodes(context, observed)
+
+
+def _check_foreign_nodes(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
+    """Advise on the foreign nodes that the primary does not hear from. Return None if there are none."""
+    unheard = sorted(unrecorded_nodes(context, observed).foreign.keys() - observed.foreign_followers)
+    titles = [context.status.node_title(node) for node in unheard]
+    step = Step(
+        f"The primary does not hear from the foreign {', '.join(titles)}, so the service tolerates fewer failures and "
+        f"scaling may wait. Ask the owner to check the node and its connection to port {NODE_PORT} of the other nodes."
+    )
+    return for_person(ActionKind.FIX_NETWORK, step, targets=titles) if unheard else None
 
 
 def _replace_disconnected(context: ReadOnlyContext, record: NodeRecord) -> Step:

@@ -14,11 +14,12 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import Configuration, HighWaterMark, ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.ccf.node_responses import ConsensusConfig, NodeAnswers
+from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
 from ccf_operator.ccf.versions.ledger_versions import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.ownership import UnrecordedNodes, classify_unrecorded
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, Testimony, agreed_primary, majority
@@ -27,19 +28,24 @@ from ccf_operator.model.txid import TxID
 MARK_INTERVAL = timedelta(seconds=5)
 """The minimum time between updates of a healthy service's high-water mark. A busy service commits constantly."""
 
+FOREIGN_ACK_MS = 5_000
+"""How recent a foreign node's acknowledgement must be to show that the node follows the primary."""
+
 
 @dataclass(frozen=True)
 class ServiceView:
     """The combined answers of the nodes that present one service key.
 
     `answers` holds the answers by node name. `primary` is the name of the node that a majority of every active
-    configuration reports as primary, or None.
+    configuration reports as primary, or None. The operator cannot query foreign nodes, so their acknowledgements count
+    as such reports. `foreign_followers` holds the IDs of those that the primary has recently heard from.
     """
 
     key: str
     answers: Mapping[str, NodeAnswers]
     primary: str | None
     configs: tuple[ConsensusConfig, ...] = ()
+    foreign_followers: frozenset[str] = frozenset()
 
     @property
     def trusted(self) -> frozenset[str]:
@@ -68,10 +74,11 @@ class ServiceView:
         """Return the greatest committed TxID that any node reports."""
         return max((a.commit for a in self.answers.values() if a.commit is not None), default=None)
 
-    def is_open(self) -> bool:
+    def is_open(self, assumed_ready: Set[str] = frozenset()) -> bool:
         """Return whether a quorum of every active configuration reports an open service and a ready application.
 
-        `service_status` alone is not enough, because it is a local, uncommitted read (CCF facts §8.8).
+        `service_status` alone is not enough, because it is a local, uncommitted read (CCF facts §8.8). The nodes in
+        `assumed_ready` count without such a report.
         """
         if self.primary is None or not self.configs:
             return False
@@ -79,7 +86,7 @@ class ServiceView:
             a.node_id
             for a in self.answers.values()
             if a.ready_app and a.network is not None and a.network.service_status == ServiceState.OPEN
-        }
+        }.union(assumed_ready)
         return all(len(config.nodes & serving) >= majority(len(config.nodes)) for config in self.configs)
 
 
@@ -109,9 +116,27 @@ def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> Service
         consensus = answers.consensus
         if consensus is None or answers.node_id is None or consensus.primary_id != answers.node_id:
             continue
-        if agreed_primary([config.nodes for config in consensus.configs], opinions) == answers.node_id:
-            return ServiceView(key, answered, name, consensus.configs)
+        foreign = _foreign_followers(observation, consensus, answered.values())
+        acknowledged = dict.fromkeys(foreign, (consensus.primary_id, consensus.view))
+        if agreed_primary([config.nodes for config in consensus.configs], acknowledged | opinions) == answers.node_id:
+            return ServiceView(key, answered, name, consensus.configs, foreign)
     return ServiceView(key, answered, None)
+
+
+def _foreign_followers(observation: Observation, primary: ConsensusDetails, answers: Iterable[NodeAnswers]) -> NodeIds:
+    """Return the foreign nodes that have recently acknowledged entries of this primary.
+
+    CCF resets the time of every acknowledgement when a node becomes the primary, but it also resets the seqno to zero.
+    """
+    heard = (node for node, ack in primary.acks.items() if ack.seqno > 0 and ack.last_received_ms < FOREIGN_ACK_MS)
+    return frozenset(classify_unrecorded(observation.status, observation.name, observation.uid, heard, answers).foreign)
+
+
+def unrecorded_nodes(context: ReadOnlyContext, observed: ServiceView) -> UnrecordedNodes:
+    """Classify the trusted nodes that have no record. Without a primary, use the recorded configuration."""
+    known = context.status.configuration
+    trusted = observed.trusted or (known.nodes if known is not None else ())
+    return classify_unrecorded(context.status, context.name, context.uid, trusted, observed.answers.values())
 
 
 def view_recorded_service(context: ReadOnlyContext) -> ServiceView:

@@ -11,6 +11,7 @@ from ccf_operator.api.service_status import Participation, QuorumEvidence, Quoru
 from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.ownership import describe_foreign_nodes
 from ccf_operator.domain.nodes.termination import describe_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.nodes.unresponsive import (
@@ -22,7 +23,7 @@ from ccf_operator.domain.nodes.unresponsive import (
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.legacy_evidence import is_same_participation
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
-from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes
+from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_unheard_by_primary
 from ccf_operator.domain.sentences import join_sentences
@@ -78,6 +79,8 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
         verdict, message = before.verdict, join_sentences(_NO_QUORUM, loss.why)
     else:
         verdict, message = Verdict.SUSPECTED, join_sentences(_NO_QUORUM, loss.why, _describe_unresponsive(context))
+    if verdict is not Verdict.LOST and (foreign := unrecorded_nodes(context, observed).foreign):
+        message = join_sentences(message, describe_foreign_nodes(foreign))
     return QuorumStatus(
         verdict=verdict,
         since=before.since if before.verdict is verdict else context.now,
@@ -122,7 +125,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Quoru
 def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
     record = context.status.by_node_id(node)
     if record is None:
-        return ""
+        return "This network did not create the node." if node in unrecorded_nodes(context, observed).foreign else ""
     if is_unresponsive(record, context.now):
         return join_sentences(describe_unresponsive(record))
     is_unheard = is_unheard_by_primary(observed, record, context.answers(record))
@@ -130,6 +133,8 @@ def _detail(context: ReadOnlyContext, observed: ServiceView, node: str) -> str:
 
 
 def _primary_of(status: NetworkStatus, observed: ServiceView, node: str) -> str | None:
+    if node in observed.foreign_followers and observed.leader is not None:
+        return observed.leader.node_id
     record = status.by_node_id(node)
     answers = observed.answers.get(record.name) if record is not None else None
     return answers.consensus.primary_id if answers is not None and answers.consensus is not None else None

@@ -28,7 +28,7 @@ from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import (
     awaits_permission,
@@ -98,7 +98,7 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
     ids, outgoing = _ids(old), outgoing_nodes(context, observed, old)
     may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
-    surge = int(may_begin or _has_surge_node(context, trusted))
+    surge = int(may_begin or _has_surge_node(context, observed))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy, outgoing=outgoing)
     unverified = _ids(unverified_new_nodes(context))
@@ -168,8 +168,8 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     Joiners that replace missing nodes are trusted immediately. The surge node, which is the extra node above
     `spec.nodes`, is trusted only when it can safely replace an old node.
     """
-    trusted = observed.configs[-1].nodes
-    missing = max(0, context.spec.nodes - len(trusted) + len(changes.ended))
+    own = observed.trusted.difference(unrecorded_nodes(context, observed).foreign)
+    missing = max(0, context.spec.nodes - len(own) + len(changes.ended))
     needed = changes.trust[:missing]
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
@@ -352,10 +352,12 @@ def _joins_through(nodes: list[NodeRecord]) -> dict[str, str | None]:
     return {r.node_id: ids.get(r.join_target or "") for r in nodes if r.node_id is not None}
 
 
-def _has_surge_node(context: ReadOnlyContext, trusted: frozenset[str]) -> bool:
+def _has_surge_node(context: ReadOnlyContext, observed: ServiceView) -> bool:
     """Return whether the live nodes and joiners exceed `spec.nodes`. The extra node is kept until its turn comes."""
-    living = [node for node in trusted if (r := context.status.by_node_id(node)) is None or r.ended is None]
-    return len(living) + len(coming_joiners(service_joiners(context.status), trusted)) > context.spec.nodes
+    unrecorded = unrecorded_nodes(context, observed)
+    own = observed.trusted.difference(unrecorded.foreign, unrecorded.unidentified)
+    living = [node for node in own if (r := context.status.by_node_id(node)) is None or r.ended is None]
+    return len(living) + len(coming_joiners(service_joiners(context.status), observed.trusted)) > context.spec.nodes
 
 
 def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPhase, str] | None:
@@ -365,6 +367,9 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
     trusted = observed.configs[-1].nodes
     if len(observed.configs) != 1:
         return _RECONFIGURING
+    if foreign := unrecorded_nodes(context, observed).foreign:
+        titles = ", ".join(map(context.status.node_title, foreign))
+        return RolloutPhase.WAITING, f"The rollout waits until the members remove the foreign {titles}."
     members = [context.status.by_node_id(node) for node in trusted]
     if any(record is None for record in members):
         return RolloutPhase.WAITING, "The service has a trusted node that matches no known pod."

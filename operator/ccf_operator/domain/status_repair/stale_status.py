@@ -28,7 +28,7 @@ from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated, annotation_on, only_reads
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.quorum_loss import majority
-from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service, view_service
+from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes, view_recorded_service, view_service
 from ccf_operator.domain.staging_pods import is_pod_of
 from ccf_operator.model import names
 from ccf_operator.model.labels import NETWORK_UID, ROLE, Role
@@ -108,7 +108,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evide
         yield from _check_identity(context, observed)
         yield from _check_missing_records(context.status, observed)
         yield from _check_volumes_before_opening(context)
-        yield from _check_configuration_nodes(context.status, observed)
+        yield from _check_configuration_nodes(context, observed)
 
 
 # Pods and their ConfigMaps
@@ -352,17 +352,18 @@ def _check_volumes_before_opening(context: ReadOnlyContext) -> Iterator[Evidence
         yield Evidence("status.volumes", "The service was created, but the status records none of its PVCs.")
 
 
-def _check_configuration_nodes(status: NetworkStatus, observed: ServiceView) -> Iterator[Evidence]:
+def _check_configuration_nodes(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
     """Yield evidence if the status lacks the records of so many configured nodes that quorum loss cannot be proven.
 
     The proof needs the recorded termination of enough nodes. A record without a node ID is counted as present, because
     it may belong to one of the missing nodes. Nothing is reported while there is a primary, because the members can
-    then remove the unknown nodes.
+    then remove the unknown nodes. Foreign nodes never had a record, so they are not missing.
     """
-    known = status.configuration
+    status, known = context.status, context.status.configuration
     if known is None or known.service != status.service.public_key or status.attempt is not None or observed.primary:
         return
-    unknown = sum(status.by_node_id(node) is None for node in known.nodes)
+    unrecorded = unrecorded_nodes(context, observed)
+    unknown = len(unrecorded.own | unrecorded.unidentified)
     without_id = sum(record.node_id is None for record in status.nodes)
     if len(known.nodes) - unknown + without_id <= len(known.nodes) - majority(len(known.nodes)):
         total = counted(len(known.nodes), "node")

@@ -147,14 +147,6 @@ def test_one_that_does_not_answer_goes_before_any_that_does() -> None:
     assert asked.remove == (node_id("b"),)
 
 
-def test_one_of_which_no_pod_is_known_goes_before_any_that_does() -> None:
-    # As after a loss of the status: with `b` gone, and `c` dead, `a` would be alone in a configuration of two.
-    _, asked = wanted(ABC[:2], quorum("a", "b", members="abc"), nodes=1)
-    assert asked.remove == (node_id("c"), node_id("b"))
-    _, asked = wanted(ABC[:2], quorum("a", "b", members="abc"), nodes=2)
-    assert asked.remove == (node_id("c"),)
-
-
 def test_joiners_that_are_not_needed_any_more_are_stopped() -> None:
     ctx, _ = wanted([*ABC, record("j", join_target="a")], quorum("a", "b", "c"))
     assert stops(ctx) == {"j": "NotNeeded"}

@@ -3027,6 +3027,11 @@ spec:
                     description: Time when the operator saw this TxID.
                     type: string
                     format: date-time
+                  confirmedAt:
+                    description: No transaction after this TxID was committed before this time, as a primary with a quorum
+                      confirmed. It is updated only if `spec.recovery.standingApproval.outOfService` is set.
+                    type: string
+                    format: date-time
                 required:
                 - seenAt
                 - service
@@ -4439,20 +4444,28 @@ spec:
                     type: object
                     properties:
                       decision:
-                        description: Name of the CCFRecoveryDecision.
+                        description: Name of the CCFRecoveryDecision, or `spec.recovery.standingApproval`.
                         type: string
                       uid:
-                        description: UID of the CCFRecoveryDecision.
+                        description: UID of the CCFRecoveryDecision. Empty for a standing approval.
                         type: string
+                      standing:
+                        description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
+                          gave the approval.
+                        type: string
+                        enum: &id006
+                        - AllVolumesVerified
+                        - OutOfService
+                        - Other
                       token:
                         description: Token that the approval was given for.
                         type: string
                       at:
-                        description: Time when the operator saw the decision.
+                        description: Time when the operator saw the decision, or applied the standing approval.
                         type: string
                         format: date-time
                       reason:
-                        description: Reason that the author of the decision gave.
+                        description: Reason that the author of the decision gave, or why the standing approval applied.
                         type: string
                       volume:
                         description: Volume that held the best ledger at the time of the approval.
@@ -5559,20 +5572,25 @@ spec:
                       type: object
                       properties:
                         decision:
-                          description: Name of the CCFRecoveryDecision.
+                          description: Name of the CCFRecoveryDecision, or `spec.recovery.standingApproval`.
                           type: string
                         uid:
-                          description: UID of the CCFRecoveryDecision.
+                          description: UID of the CCFRecoveryDecision. Empty for a standing approval.
                           type: string
+                        standing:
+                          description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
+                            gave the approval.
+                          type: string
+                          enum: *id006
                         token:
                           description: Token that the approval was given for.
                           type: string
                         at:
-                          description: Time when the operator saw the decision.
+                          description: Time when the operator saw the decision, or applied the standing approval.
                           type: string
                           format: date-time
                         reason:
-                          description: Reason that the author of the decision gave.
+                          description: Reason that the author of the decision gave, or why the standing approval applied.
                           type: string
                         volume:
                           description: Volume that held the best ledger at the time of the approval.

@@ -10,7 +10,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
+from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
 from ccf_operator.api.node_status import StageProgress
 from ccf_operator.api.reasons import KnownReason
 from ccf_operator.api.service_status import (
@@ -259,14 +259,30 @@ class Candidate(StatusModel):
         return self.survey is not None and bool(self.survey.uncompared_bytes) and self.compared_at is None
 
 
+class StandingCase(OpenEnum):
+    """The case of `spec.recovery.standingApproval` that approved a recovery."""
+
+    ALL_VOLUMES_VERIFIED = "AllVolumesVerified"
+    OUT_OF_SERVICE = "OutOfService"
+    OTHER = "Other"
+    """A value that this release does not know."""
+
+
 class Approval(StatusModel):
     """An administrator's approval to recover a ledger even though transactions may be missing from it."""
 
-    decision: str = Field(description="Name of the CCFRecoveryDecision.")
-    uid: str = Field(description="UID of the CCFRecoveryDecision.")
+    decision: str = Field(description="Name of the CCFRecoveryDecision, or `spec.recovery.standingApproval`.")
+    uid: str = Field(description="UID of the CCFRecoveryDecision. Empty for a standing approval.")
+    standing: StandingCase | None = Field(
+        default=None,
+        description="The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision gave "
+        "the approval.",
+    )
     token: str = Field(description="Token that the approval was given for.")
-    at: Moment = Field(description="Time when the operator saw the decision.")
-    reason: str = Field(default="", description="Reason that the author of the decision gave.")
+    at: Moment = Field(description="Time when the operator saw the decision, or applied the standing approval.")
+    reason: str = Field(
+        default="", description="Reason that the author of the decision gave, or why the standing approval applied."
+    )
     volume: str | None = Field(
         default=None, description="Volume that held the best ledger at the time of the approval."
     )
@@ -450,6 +466,12 @@ class Attempt(RecoveryBase):
     timeline: Timeline = Field(
         default_factory=Timeline, description="Time at which each step of the attempt was completed."
     )
+
+    @property
+    def approver(self) -> str:
+        """Return who approved `approved_loss`, as the subject of a sentence."""
+        is_standing = self.approval is not None and self.approval.standing is not None
+        return "The standing approval" if is_standing else "An administrator"
 
 
 class AttemptSummary(StatusModel):

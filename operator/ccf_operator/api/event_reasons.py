@@ -89,6 +89,7 @@ class EventReason(StrEnum):
     MAY_HAVE_OPENED = "MayHaveOpened"
     NOTHING_RECOVERED = "NothingRecovered"
     TWO_SERVICES = "TwoServices"
+    STANDING_APPROVAL_APPLIED = "StandingApprovalApplied"
     DECISION_APPLIED = "DecisionApplied"
     DECISION_REFUSED = "DecisionRefused"
 

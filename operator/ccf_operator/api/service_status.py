@@ -106,6 +106,11 @@ class HighWaterMark(StatusModel):
     tx_id: RecordedTxID = Field(alias="txID", description="The TxID, in the form view.seqno.")
     service: str = Field(description="Key fingerprint of the service that committed the transaction.")
     seen_at: Moment = Field(description="Time when the operator saw this TxID.")
+    confirmed_at: Moment | None = Field(
+        default=None,
+        description="No transaction after this TxID was committed before this time, as a primary with a quorum "
+        "confirmed. It is updated only if `spec.recovery.standingApproval.outOfService` is set.",
+    )
 
 
 class Configuration(StatusModel):

@@ -66,7 +66,8 @@ def attempt_timeline(network: str, attempt: Attempt | AttemptSummary, now: datet
     past = isinstance(attempt, AttemptSummary)
     outcome = attempt.result.value if isinstance(attempt, AttemptSummary) else attempt.phase.value
     until = attempt.ended_at if isinstance(attempt, AttemptSummary) else now
-    approved = attempt.approval is not None or outcome == AttemptPhase.AWAITING_APPROVAL
+    is_decided = attempt.approval is not None and attempt.approval.standing is None
+    approved = is_decided or outcome == AttemptPhase.AWAITING_APPROVAL
     rows = tuple(
         Row(
             part.step,

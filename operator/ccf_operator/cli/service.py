@@ -6,11 +6,11 @@ fork. A fork has a different key, even if its ledger has the same contents (CCF 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
-from ccf_operator.api.attempt_status import AttemptPhase, Winner
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Winner
 from ccf_operator.api.reasons import DOUBTING_REASONS, Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -227,7 +227,7 @@ def _check_recovery(network: Network, expected: Expected, answers: NodeAnswers) 
                 f"{other}.",
             )
         )
-    checks += _check_recovered_ledger(winner, attempt.approved_loss)
+    checks += _check_recovered_ledger(winner, attempt)
     if attempt.timeline.losers_gone_at is None:
         checks.append(
             Check(
@@ -238,13 +238,13 @@ def _check_recovery(network: Network, expected: Expected, answers: NodeAnswers) 
     return checks
 
 
-def _check_recovered_ledger(winner: Winner, approved_loss: Sequence[str]) -> list[Check]:
+def _check_recovered_ledger(winner: Winner, attempt: Attempt) -> list[Check]:
     if not _is_consistent(winner):
         what = f"A service that was created at {winner.create_tx_id} cannot have been recovered up to {winner.tx_id}."
         return [Check(ServiceFinding.BAD, f"The operator's status is inconsistent. {what}")]
     return [
-        Check(ServiceFinding.DOUBT, f"An administrator approved this possible data loss: {shorten(one)}")
-        for one in approved_loss
+        Check(ServiceFinding.DOUBT, f"{attempt.approver} approved this possible data loss: {shorten(one)}")
+        for one in attempt.approved_loss
     ]
 
 

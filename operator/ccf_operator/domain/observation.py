@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 
@@ -531,6 +531,8 @@ class Observation:
     """The progress that each running `stage` container reported, by pod name."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)
     """The logs of terminated image probe pods and refused joiners, by pod UID."""
+    answer_age: timedelta = timedelta()
+    """The longest time that can have passed between any of the `answers` and `now`."""
     committed: HighWaterMark | None = None
     """The greatest committed TxID that nodes reported between reconciles, if they were polled."""
     operator: OperatorView = OperatorView()

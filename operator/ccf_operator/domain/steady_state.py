@@ -20,6 +20,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
 from ccf_operator.domain.governance.snapshots import makes_snapshots_within, supports_snapshot_requests
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.quorum.service import MARK_INTERVAL, next_confirmation
 from ccf_operator.domain.requeue import STEADY, requeue_after
 
 IDLE_CHECK_INTERVAL = timedelta(minutes=15)
@@ -45,6 +46,8 @@ class SteadyNetwork:
 
     nodes: tuple[SteadyNode, ...]
     mark: HighWaterMark
+    confirm_at: datetime | None = None
+    """When a reconcile must confirm the mark for a standing approval, even if nothing has changed."""
 
 
 def opinion(consensus: ConsensusDetails) -> ConsensusDetails:
@@ -71,7 +74,10 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     if set(observation.pods) != {record.name for record in records} or _lists_other_nodes(context, records):
         return None
     steady = tuple(node for node in nodes if node is not None)
-    return SteadyNetwork(steady, status.high_water_mark) if steady and len(steady) == len(nodes) else None
+    if not steady or len(steady) != len(nodes):
+        return None
+    due = next_confirmation(context)
+    return SteadyNetwork(steady, status.high_water_mark, due and max(due, context.now + MARK_INTERVAL))
 
 
 def only_maintains(effects: tuple[Effect, ...]) -> bool:

@@ -154,6 +154,6 @@ def test_a_transaction_id_is_written_as_it_was_read_even_if_it_is_none() -> None
     said = {"txID": "2.x", "service": "k", "seenAt": "2026-01-01T00:00:00.000Z"}
     once = HighWaterMark.model_validate(said).model_copy(deep=True)
     again = HighWaterMark.model_validate(once.model_dump())
-    assert again.model_dump(mode="json", by_alias=True) == said
+    assert again.model_dump(mode="json", by_alias=True, exclude_none=True) == said
     assert isinstance(again.tx_id, MalformedTxID)
     assert HighWaterMark.model_validate({**said, "txID": "2.10"}).tx_id == TxID(2, 10)

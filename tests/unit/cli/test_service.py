@@ -11,7 +11,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.service import Check, ServiceFinding, check, expected_service
 from unit.cli import phases
 from unit.cli.phases import ObservedNetwork, observe
-from unit.domain.world import digest
+from unit.domain.world import World, digest
 
 
 def winner_of(observed: ObservedNetwork) -> str:
@@ -159,6 +159,19 @@ def test_an_inconsistent_winner_txid_is_refused(lie: str, wording) -> None:
     attempt.winner = Winner.model_validate({**attempt.winner.model_dump(), "tx_id": lie})
     [found] = bad(observed, winner_of(observed))
     assert found == wording
+
+
+def test_standing_approval_is_shown_to_members_and_fails_no_check() -> None:
+    world = World(recovery={"standingApproval": {"allVolumesVerified": True}}).running()
+    world.kill(*world.living())
+    for record in world.status.nodes:
+        record.own_vm = True
+    world.settle()
+    observed = observe(world)
+    node = winner_of(observed)
+    [doubt] = doubts(check(observed.network, expected_service(observed.network), node, observed.node_answers))
+    assert doubt.startswith("The standing approval approved this possible data loss: ")
+    assert bad(observed, node) == []
 
 
 def test_members_see_the_approved_data_loss(wording) -> None:

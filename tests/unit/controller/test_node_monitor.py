@@ -122,6 +122,15 @@ async def test_what_is_committed_is_written_down_before_the_mark_is_old(tmp_path
     assert node.asked == 3
 
 
+async def test_reconcile_is_requested_when_the_mark_must_be_confirmed(tmp_path: Path) -> None:
+    node, changed = Node(), asyncio.Event()
+    async with serve(tmp_path, node.answer) as served:
+        watch = replace(monitor(served, changed.set), clock=lambda: at(node.asked))
+        async with asyncio.timeout(10), watch.watching(replace(known(served), confirm_at=at(3)), lambda: False):
+            await changed.wait()
+    assert node.asked == 3
+
+
 async def test_the_last_commit_before_a_pause_is_written_down_too(tmp_path: Path) -> None:
     node, changed, time = Node(), asyncio.Event(), [at(0)]
 

@@ -1,8 +1,11 @@
 from __future__ import annotations
 
+from itertools import count
+
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.controller.network_object import to_wire
+from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.nodes.new_records import new_node
@@ -13,7 +16,7 @@ from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import Platform, order
 from ccf_operator.render.service_identity import identity_config_map
 from unit.controller.api_server import ApiServer
-from unit.domain.given import context, inputs, spec, status, volume
+from unit.domain.given import at, context, inputs, spec, status, volume
 
 
 async def test_config_maps_are_known_by_their_metadata_and_the_identity_by_what_it_holds() -> None:
@@ -60,3 +63,17 @@ async def test_a_user_that_cannot_read_the_volumes_is_seen_and_not_followed() ->
     observation = await Observer(gateway, member=OperatorMember(gateway.get_secret)).observe(raw)
 
     assert (observation.spec.pods.run_as_user, observation.requested_user) == (1000, 2000)
+
+
+async def test_age_of_the_answers_includes_slow_reads_and_the_longest_poll() -> None:
+    gateway, of, times = Gateway(ApiServer()), context(status()), count(step=60)
+    raw = {
+        "metadata": {"namespace": of.namespace, "name": of.name, "uid": of.uid},
+        "spec": of.spec.model_dump(mode="json", by_alias=True, exclude_none=True),
+    }
+    observer = Observer(gateway, member=OperatorMember(gateway.get_secret), clock=lambda: at(next(times)))
+
+    minutes, seconds = divmod((await observer.observe(raw)).answer_age.total_seconds(), 60)
+
+    assert minutes > 0, "the clock advances by a minute whenever it is read"
+    assert seconds > NODE_POLL_TIMEOUT

@@ -94,7 +94,7 @@ async def stay_idle(reconciler: Reconciler, wake: WakeEvent, network: SteadyNetw
                 await interruptible_sleep(wake, random.uniform(0.8, 1.0) * IDLE_CHECK_INTERVAL.total_seconds())
                 if wake.is_set() or _is_reconcile_due(last, monitor.clock()):
                     break
-    return Outcome.MARK_OUTDATED if monitor.is_mark_old(network.mark) else Outcome.WOKEN
+    return Outcome.MARK_OUTDATED if monitor.is_mark_old(network) else Outcome.WOKEN
 
 
 def _is_reconcile_due(last: LastReconcile, now: datetime) -> bool:

@@ -84,7 +84,7 @@ class NodeMonitor:
             ]
             for node in nodes:
                 cleanup.callback(node.connection.close)
-            while not missed() and not self.is_mark_old(network.mark):
+            while not missed() and not self.is_mark_old(network):
                 await asyncio.sleep(self._pause())
                 if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
                     return False
@@ -101,9 +101,11 @@ class NodeMonitor:
         due = began + random.uniform(shortest + step, longest)
         return due - (due % step if step else 0) - began
 
-    def is_mark_old(self, mark: HighWaterMark) -> bool:
-        """Return whether the status needs a newer high-water mark than `mark`."""
-        committed = self.committed
+    def is_mark_old(self, network: SteadyNetwork) -> bool:
+        """Return whether the network's status needs a newer high-water mark, or a new confirmation of it."""
+        if network.confirm_at is not None and self.clock() >= network.confirm_at:
+            return True
+        committed, mark = self.committed, network.mark
         if committed is None or committed.service != mark.service or committed.tx_id <= mark.tx_id:
             return False
         return self.clock() - mark.seen_at > MARK_AGE

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from typing import Protocol
 
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
@@ -25,6 +26,8 @@ NODE_POLL_TIMEOUT = 10.0
 The operator gives a node this much time to answer before it takes any destructive action. CCF has needed 5.4 s to
 answer `/node/state` while it was sending data to a joiner.
 """
+OLDEST_ANSWER = timedelta(seconds=NODE_POLL_TIMEOUT + FRESH_SECONDS)
+"""How long before a reconcile asks for the answers a node can have sent the first part of one."""
 SILENT_SECONDS = 0.2
 """Seconds that a reconcile waits for a node that is not expected to answer.
 

@@ -28,7 +28,7 @@ from ccf_operator.controller.network_object import is_deleting, network_ref, spe
 from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
-from ccf_operator.controller.observe.node_poller import Ask, NodePoller, Target
+from ccf_operator.controller.observe.node_poller import OLDEST_ANSWER, Ask, NodePoller, Target
 from ccf_operator.controller.observe.policy_reader import read_policies
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
@@ -204,6 +204,7 @@ class Observer:
             self._inputs(network, spec, status, deleting=is_deleting(raw)),
             self._operator_member(network, spec, deleting=is_deleting(raw)),
         )
+        asked_at = self._clock()
         volumes, volume_snapshots, answers = await asyncio.gather(
             self._persistent_volumes(raw_claims, status),
             self._volume_snapshots(network, status),
@@ -260,6 +261,7 @@ class Observer:
         return replace(
             partial,
             now=now,
+            answer_age=now - asked_at + OLDEST_ANSWER,
             watched_since=self._watched_since,
             pods=pods,
             machines=machines,

@@ -54,16 +54,14 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
     )
     if lost:
         return StartRecovery(begun), f"Recovery attempt {number} begins."
-    approval_notice = (
-        ""
-        if _can_rule_out_loss(context)
-        else "The attempt will require approval, because too few volumes can be proven to hold all writes."
-    )
+    approval_notice = "The attempt will require approval, because too few volumes can be proven to hold all writes."
+    if context.spec.recovery.standing_approval is not None:
+        approval_notice += " The standing approval may give it."
     return StartRecovery(begun), (
         join_sentences(
             f"The operator stops all nodes of the service. Recovery attempt {number} begins when their termination "
             "proves the quorum loss.",
-            approval_notice,
+            "" if _can_rule_out_loss(context) else approval_notice,
             _warn_of_running_nodes(context),
         )
     )

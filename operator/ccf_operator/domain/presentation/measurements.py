@@ -30,9 +30,11 @@ METRICS: Mapping[str, str] = {
     "ccf_network_nodes_wanted": "Number of nodes in spec.nodes",
     "ccf_network_nodes_serving": "Number of nodes that serve clients",
     "ccf_network_recoveries": "Number of disaster recoveries that the network has completed",
+    "ccf_network_approval_timestamp_seconds": "Unix time of the latest approval of a recovery in the status. The label "
+    "by is Decision for a CCFRecoveryDecision, and AllVolumesVerified or OutOfService for the standing approval",
     "ccf_network_tolerated_volume_losses": "Number of additional Kubernetes nodes that can be lost with their volumes "
     "before a recovery requires approval. A negative value means that a recovery would already require approval. "
-    "Absent with spec.confidential, where every recovery requires approval",
+    "Absent with spec.confidential, where data loss can never be ruled out",
     "ccf_network_survives_loss": "Whether a quorum remains after the loss of any one failure domain. The label domain "
     "is host or zone. Absent if unknown",
     "ccf_network_survival_expected": "Whether the spec requires the network to survive the loss of any one failure "
@@ -80,6 +82,7 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
     yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
     yield Sample("ccf_network_nodes_serving", sum(it.serves_complete_ledger for it in status.nodes))
     yield Sample("ccf_network_recoveries", status.recoveries)
+    yield from _approvals(status)
     if context.spec.confidential is None and (tolerated := tolerated_volume_losses(context)) is not None:
         yield Sample("ccf_network_tolerated_volume_losses", tolerated)
     yield from _survival(context)
@@ -109,6 +112,13 @@ def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | N
 def _state(metric: str, value: float, /, **labels: str) -> Sample:
     """Return a cached sample. Most samples describe states and are identical across networks, which share them."""
     return Sample(metric, value, labels)
+
+
+def _approvals(status: NetworkStatus) -> Iterator[Sample]:
+    oldest_first = (it.approval for it in (*reversed(status.history), status.attempt) if it is not None)
+    latest = {it.standing or "Decision": it.at for it in oldest_first if it is not None}
+    for by, at in latest.items():
+        yield Sample("ccf_network_approval_timestamp_seconds", at.timestamp(), {"by": str(by)})
 
 
 def _survival(context: ReadOnlyContext) -> Iterator[Sample]:

@@ -27,6 +27,8 @@ from ccf_operator.model.txid import TxID
 
 MARK_INTERVAL = timedelta(seconds=5)
 """The minimum time between updates of a healthy service's high-water mark. A busy service commits constantly."""
+CONFIRMATIONS_PER_RPO = 10
+"""How many times the mark is confirmed within the RPO of a standing approval. Each time writes the status."""
 
 FOREIGN_ACK_MS = 5_000
 """How recent a foreign node's acknowledgement must be to show that the node follows the primary."""
@@ -216,14 +218,44 @@ def _as_configuration(
 def updated_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> HighWaterMark | None:
     """Return the greatest TxID that was seen committed since the service opened.
 
-    For a healthy service, the mark advances at most once per `MARK_INTERVAL`.
+    For a healthy service, the mark advances at most once per `MARK_INTERVAL`, and whenever it is confirmed.
     """
-    mark, commit = context.status.high_water_mark, observed.commit()
+    mark, commit, due = context.status.high_water_mark, observed.commit(), next_confirmation(context)
+    if due is not None and context.now >= due and shows_latest_commit(observed):
+        mark = raised_high_water_mark(context, observed)
+        answered_at = context.now - context.observation.answer_age
+        return mark.model_copy(update={"confirmed_at": answered_at}) if mark is not None else None
     if mark is not None and commit is not None and mark.service == context.status.service.public_key:
         healthy = observed.primary is not None and mark.tx_id.view == commit.view
         if healthy and context.now - mark.seen_at < MARK_INTERVAL:
             return mark
     return raised_high_water_mark(context, observed)
+
+
+def next_confirmation(context: ReadOnlyContext) -> datetime | None:
+    """Return when the operator must confirm that the high-water mark is current, or None if nothing relies on that.
+
+    A standing approval measures the possible loss from the last confirmation. The status must hold a recent one even if
+    the service commits nothing, because the operator can fail together with the nodes.
+    """
+    standing, mark = context.spec.recovery.standing_approval, context.status.high_water_mark
+    if standing is None or standing.out_of_service is None:
+        return None
+    if mark is None or mark.confirmed_at is None or mark.confirmed_at > context.now:
+        return context.now
+    interval = max(MARK_INTERVAL, standing.out_of_service.rpo / CONFIRMATIONS_PER_RPO)
+    return mark.confirmed_at + context.observation.answer_age + interval
+
+
+def shows_latest_commit(observed: ServiceView) -> bool:
+    """Return whether the observed commit includes every transaction that was committed before the nodes answered.
+
+    Only a primary with a quorum knows that, and only after it has committed in its own view. Any other node can lag.
+    """
+    leader = observed.leader
+    if leader is None or leader.consensus is None or leader.commit is None:
+        return False
+    return leader.commit.view == leader.consensus.view
 
 
 def raised_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> HighWaterMark | None:
@@ -236,9 +268,9 @@ def raised_high_water_mark(context: ReadOnlyContext, observed: ServiceView) -> H
     commit = max((tx_id for tx_id in commits if tx_id is not None), default=None)
     if service.opened_at is None or commit is None or service.public_key is None:
         return mark
-    if mark is not None and mark.service == service.public_key and mark.tx_id >= commit:
-        return mark
-    return HighWaterMark(tx_id=commit, service=service.public_key, seen_at=context.now)
+    if mark is None or mark.service != service.public_key:
+        return HighWaterMark(tx_id=commit, service=service.public_key, seen_at=context.now)
+    return mark if mark.tx_id >= commit else mark.model_copy(update={"tx_id": commit, "seen_at": context.now})
 
 
 def committed_before(context: ReadOnlyContext) -> TxID | None:

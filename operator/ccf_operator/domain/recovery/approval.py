@@ -9,7 +9,7 @@ After all candidates have a result, the operator selects the best one automatica
    data may be missing from those ledgers. Approval discards the network, with anything that its clients committed.
 
 An approval names a token, which covers one exact choice. If the choice or the possible loss changes, the operator
-requires a new approval.
+requires a new approval. In the first case, a standing approval can take its place. See `standing_approval.py`.
 
 One more case can occur after the choice: the old service returns when the members may have accepted the recovered one.
 See `two_services.py`.
@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, Candidate, CandidateResult
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.api.spec import RecoveryMode, StandingApproval
 from ccf_operator.domain.backup_text import describe_backups
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
@@ -29,11 +29,15 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
     committed_beside,
     doubt_despite_trusted_disks,
 )
-from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
+from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import restore_digest
+
+STANDING_APPROVAL = "spec.recovery.standingApproval"
+"""The name that a standing approval has in the status, in place of the name of a decision."""
 
 
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
@@ -69,6 +73,36 @@ def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> 
     return attempt.approval if attempt.approval.token in tokens else None
 
 
+def standing_approval(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> Approval | None:
+    """Return the record of the standing approval if it covers this exact choice."""
+    verdict = _judge_standing(context, best, assessment)
+    if not isinstance(verdict, Covered):
+        return None
+    return Approval(
+        decision=STANDING_APPROVAL,
+        uid="",
+        standing=verdict.case,
+        token=choice_token(context.uid, context.attempt, assessment),
+        at=context.now,
+        reason=verdict.terms,
+        volume=best.volume,
+        tx_id=best.tx_id,
+        possible_loss=list(context.attempt.possible_loss),
+    )
+
+
+def _judge_standing(
+    context: ReadOnlyContext, best: Candidate, assessment: LossAssessment
+) -> Covered | NotCovered | None:
+    """Return whether the spec's standing approval covers the choice, or None if the spec has none."""
+    standing = context.spec.recovery.standing_approval
+    if standing is None:
+        return None
+    if _newer_volumes(context):
+        return NotCovered("A later release of the operator wrote one of the volumes.")
+    return judge_standing_approval(context, standing, best, assessment)
+
+
 def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> AttemptState:
     """Return the attempt state that asks an administrator to approve the best candidate.
 
@@ -82,8 +116,10 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         *attempt.possible_loss,
         *_newer_volumes(context),
     ]
-    if assessment.loss_possible and not two_services:
-        parts += _advice_on_trusted_disks(context)
+    if isinstance(verdict := _judge_standing(context, best, assessment), NotCovered):
+        parts += ["The standing approval does not apply.", verdict.why]
+    elif assessment.loss_possible and not two_services:
+        parts += _advice_for_next_time(context, best, assessment)
     if attempt.approval is not None:
         parts.append(f"Decision {attempt.approval.decision} approved a different choice and no longer applies.")
     reason = Reason.TWO_SERVICES if two_services else Reason.APPROVAL_REQUIRED
@@ -127,17 +163,12 @@ def _newer_volumes(context: ReadOnlyContext) -> list[str]:
     return [f"Volume {name}: {message}" for name, message in newer_formats(context).items() if name not in excluded]
 
 
-def _advice_on_trusted_disks(context: ReadOnlyContext) -> list[str]:
-    """Return the advice to set `spec.recovery.trustMachineDisks` if that setting would rule out data loss.
-
-    This is the case if data can be missing only because a disk may have dropped writes when its Kubernetes node failed.
-    If the setting cannot help because nodes had their own VM, say so. Otherwise, return an empty list.
-    """
-    if_trusted = assess_ledgers(context.attempt, lambda node: doubt_despite_trusted_disks(context.status, node))
-    if if_trusted.has_doubt(DiskDoubt.OWN_VM):
-        return ["Confidential nodes always require this approval, even with spec.recovery.trustMachineDisks."]
-    if if_trusted.loss_possible:
-        return []
-    return [
-        "If these disks keep all writes when their Kubernetes nodes fail, set spec.recovery.trustMachineDisks to true."
-    ]
+def _advice_for_next_time(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> list[str]:
+    """Return the settings with which a recovery like this one needs no administrator."""
+    if_synchronous = assess_ledgers(context.attempt, lambda node: doubt_despite_trusted_disks(context.status, node))
+    if context.status.adopted is None and not if_synchronous.loss_possible:
+        return ["To rule out such a loss in later recoveries, set spec.storage.durability to Synchronous."]
+    verdict = judge_standing_approval(context, StandingApproval(all_volumes_verified=True), best, assessment)
+    if isinstance(verdict, Covered):
+        return [f"To approve such recoveries in advance, set {STANDING_APPROVAL}.allVolumesVerified to true."]
+    return []

@@ -31,6 +31,14 @@ from ccf_operator.domain.sentences import join_sentences
 
 
 @dataclass(frozen=True)
+class ApprovedInAdvance:
+    """Select the winner under the standing approval. Both are recorded together, so the spec applies until then."""
+
+    winner: Winner
+    approval: Approval
+
+
+@dataclass(frozen=True)
 class RecoverInstead:
     """Replace this attempt with one that recovers a prior network, which the members opened unobserved."""
 
@@ -45,7 +53,7 @@ class ForgetPriorNetwork:
     why: str
 
 
-Choice = Winner | AttemptState | RecoverInstead | ForgetPriorNetwork
+Choice = Winner | ApprovedInAdvance | AttemptState | RecoverInstead | ForgetPriorNetwork
 """The outcome of the candidates' results. An `AttemptState` means that there is no winner yet."""
 
 
@@ -103,9 +111,13 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
         return AttemptState(
             AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, join_sentences(*attempt.possible_loss)
         )
-    if approved is None and approval.is_required_to_select(context, assessment):
+    if approved is not None or not approval.is_required_to_select(context, assessment):
+        return _select(context, best)
+    standing = approval.standing_approval(context, best, assessment)
+    if standing is None:
         return approval.request_to_select(context, best, assessment)
-    return _select(context, best)
+    selected = _select(context, best)
+    return ApprovedInAdvance(selected, standing) if isinstance(selected, Winner) else selected
 
 
 def _opened_unseen(context: ReadOnlyContext) -> PriorNetwork | None:

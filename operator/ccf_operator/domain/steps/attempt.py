@@ -52,6 +52,7 @@ from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.winner import (
+    ApprovedInAdvance,
     ForgetPriorNetwork,
     RecoverInstead,
     choose,
@@ -154,6 +155,11 @@ def _make_choice(draft: Draft) -> None:
         )
     match choose(draft, assessment):
         case Winner() as winner:
+            _record_winner(draft, winner)
+        case ApprovedInAdvance(winner, approval):
+            attempt.approval = approval
+            applied = f"The standing approval applies to recovery attempt {attempt.number}. {approval.reason}"
+            draft.add(Event(EventReason.STANDING_APPROVAL_APPLIED, applied, warning=True))
             _record_winner(draft, winner)
         case AttemptState(phase, reason, message) as state:
             has_changed = (phase, reason) != (attempt.phase, attempt.reason)

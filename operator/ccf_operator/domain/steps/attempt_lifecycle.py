@@ -197,8 +197,8 @@ def complete_attempt(draft: Draft) -> None:
     status.service.create_tx_id, status.service.status = winner.create_tx_id, ServiceState.OPEN.value
     if attempt.approved_loss:
         status.service.approved_loss = join_sentences(
-            f"The service was recovered up to transaction {winner.tx_id}, and an administrator approved the possible "
-            "loss of later transactions. Later views and TxIDs may be reused with different content.",
+            f"The service was recovered up to transaction {winner.tx_id}, and {attempt.approver.lower()} approved the "
+            "possible loss of later transactions. Later views and TxIDs may be reused with different content.",
             *attempt.approved_loss,
         )
     status.configuration, status.high_water_mark = attempt.network, None

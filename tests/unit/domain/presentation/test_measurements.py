@@ -2,6 +2,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
@@ -54,12 +55,15 @@ def test_a_recovery_shows_its_step_and_its_candidates() -> None:
 
 
 def test_every_metric_is_on_the_list() -> None:
-    world = World().running()
+    world = World(recovery={"mode": "Manual"}).running()
     world.write()
     world.settle()
     running = set(shown(world))
     world.kill(*world.living())
     world.settle()
+    world.decide(Action.APPROVE, world.attempt.token)
+    world.settle()
+    assert 'ccf_network_approval_timestamp_seconds{by="Decision"}' in shown(world)
     measured = {name.partition("{")[0] for name in running | set(shown(world))}
     expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume has been read there
     assert measured == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"

@@ -1,4 +1,4 @@
-"""Follows docs/operate/back-up-and-restore.md with a running network and an S3 server."""
+"""Follows docs/operate/back-up-and-restore.md and restore-a-backup.md with a running network and an S3 server."""
 
 from __future__ import annotations
 
@@ -68,8 +68,10 @@ async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: C
     }
     (tmp_path / "bank.yaml").write_text(json.dumps(manifest))
 
+    page.finish()
+    page = Reading("operate/restore-a-backup.md", __file__)
     [listing] = page.section("List the stored backups")
-    delete, restore, *recovery = page.section("Restore a backup")
+    delete, restore, *recovery = page.section("Restore the network")
     await follow(delete)
     await world.watch.until("the end of the network", lambda s: s.gone)
     terminal.run(f"export KUBECONFIG={fresh_control_plane.kubeconfig}")

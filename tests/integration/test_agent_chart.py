@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import shutil
 
 import pytest
 import yaml
 
 from integration.agent_chart import ACT, AGENT_CHART, REQUIRED, VIRTUAL, options, pod_template, render
+from unit.releases.released import FIXTURES
 
 MONITORING = {"metrics.serviceMonitor.enabled": True, "metrics.prometheusRule.enabled": True}
 HSM_TOOLS = {
@@ -31,6 +33,16 @@ def mounted_entries(objects):
 @pytest.mark.quick
 def test_the_chart_passes_helm_lint(helm):
     assert "0 chart(s) failed" in helm("lint", "--strict", str(AGENT_CHART), *options(ACT | MONITORING | HSM_TOOLS))
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("values", sorted(FIXTURES.glob("*/agent/values.yaml")), ids=lambda path: path.parts[-3])
+def test_the_values_of_each_release_render_like_the_defaults(helm, tmp_path, values):
+    """`helm upgrade --reuse-values` uses the previous chart's values.yaml in place of this chart's."""
+    chart = shutil.copytree(AGENT_CHART, tmp_path / "chart")
+    shutil.copy(values, chart)
+    arguments = ("template", "bank", *options(ACT))
+    assert helm(*arguments, str(chart)) == helm(*arguments, str(AGENT_CHART))
 
 
 @pytest.mark.quick

@@ -186,8 +186,8 @@ without a snapshot. It does not do so for a joining node. |
 | `trigger_snapshot` may fail before the service is open. | #6469 | The operator proposes it only to open services. |
 | A request for a ledger file may be redirected to a node that no longer exists (*inferred*). | #7550 | The operator \
 does not follow redirects to other nodes. It queries each node directly. |
-| Nodes do not sync their ledger to disk (*inferred* for releases). | CCF facts §0 | The operator has no workaround. \
-Writes that a Kubernetes node loses in a power failure remain only on other volumes. |
+| Nodes do not sync the ledger file that they append to. | #5093, CCF facts §0 | The operator \
+[syncs it, or makes the writes synchronous](../concepts/durability.md). |
 """
 
 _FEATURES = """

@@ -67,6 +67,20 @@ groups:
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} holds a damaged ledger.
           runbook_url: docs/runbooks/ledger-damaged.md
+      - alert: CCFLedgerNotSynced
+        expr: ccf_network_durability{reason=~"SyncFailing|Unsupported"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of network {{ $labels.namespace }}/{{ $labels.network }} does not sync its ledger as the spec requests.
+          runbook_url: docs/runbooks/ledger-not-synced.md
+      - alert: CCFDiskSlow
+        expr: ccf_network_durability{reason="SlowDisk"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Synchronous writes of network {{ $labels.namespace }}/{{ $labels.network }} are slow enough to cause elections.
+          runbook_url: docs/runbooks/ledger-not-synced.md
   - name: ccf-operator
     rules:
       - alert: CCFOperatorAbsent

@@ -396,6 +396,17 @@ spec:
                     - ReadWriteOnce
                     - ReadWriteOncePod
                     default: ReadWriteOnce
+                  durability:
+                    description: 'When the ledger reaches the disk. Synchronous: before a transaction commits, so a power
+                      failure loses nothing. It requires ext4 or XFS, and reduces the throughput. Periodic: about every 100
+                      ms. None: when Linux writes it back, usually after 30 seconds. If absent, it is Periodic, except for
+                      a confidential network and for a network that an operator release without this field created. Changing
+                      it starts a rollout. With `confidential`, Periodic also changes the security policy.'
+                    type: string
+                    enum:
+                    - Synchronous
+                    - Periodic
+                    - None
                   scrubInterval:
                     description: How often each volume is scrubbed. Scrubbing reads and verifies the entire ledger in a separate
                       pod, while the node keeps running. Set 0s to disable it. `ReadWriteOncePod` volumes are never scrubbed.
@@ -1978,10 +1989,10 @@ spec:
                   zoneSpread: Preferred
                 properties:
                   resources:
-                    description: Resource requests and limits of the CCF container. The default is enough for a 1 GB ledger
-                      if nodes start from snapshots. Without snapshots, the primary needs additional memory up to the size
-                      of the ledger for each joining node that copies it. A peak of 1.8 GB was measured with a 1 GB ledger
-                      and two joining nodes.
+                    description: Resource requests and limits of the CCF container, which shares them with the `sync` container
+                      if the durability is Periodic. The default is enough for a 1 GB ledger if nodes start from snapshots.
+                      Without snapshots, the primary needs additional memory up to the size of the ledger for each joining
+                      node that copies it. A peak of 1.8 GB was measured with a 1 GB ledger and two joining nodes.
                     type: object
                     default:
                       requests:
@@ -3092,6 +3103,10 @@ spec:
                   value.
                 type: integer
                 format: int64
+              periodicByDefault:
+                description: Whether an absent `spec.storage.durability` means Periodic. Absent for a network that an operator
+                  release without that field created.
+                type: boolean
               nodes:
                 description: The CCF nodes of the network.
                 type: array
@@ -3147,6 +3162,35 @@ spec:
                     ownVM:
                       description: True if the pod has its own VM. Any termination can then lose the node's last writes.
                       type: boolean
+                    durability:
+                      description: When the node's ledger reaches the disk. Absent if nothing syncs it.
+                      type: object
+                      properties:
+                        mode:
+                          description: Value of `spec.storage.durability` when the node was planned.
+                          type: string
+                          enum:
+                          - Synchronous
+                          - Periodic
+                          - None
+                        state:
+                          description: 'Pending: nothing has been reported. Working: synchronous writes were verified, or
+                            the periodic sync succeeds. Failed: the mode is not in effect.'
+                          type: string
+                          enum:
+                          - Pending
+                          - Working
+                          - Failed
+                          - Other
+                        message:
+                          description: Why the state is Failed.
+                          type: string
+                        latencyMs:
+                          description: Duration of one synchronous write in milliseconds, measured before CCF started.
+                          type: integer
+                          format: int64
+                      required:
+                      - mode
                     closedEndpoints:
                       description: Paths that the node rejects on the client port. They are fixed when the node is planned.
                         Absent if they are unknown, or if a previous operator release planned the node without closing any.
@@ -3605,8 +3649,13 @@ spec:
                             condition, such as `EvictionByEvictionAPI` or `PreemptionByScheduler`.
                           type: string
                         diskKept:
-                          description: Whether the Kubernetes node was still running, with the same boot ID, after the process
-                            terminated. If so, everything that the process wrote is on the disk. Always false with `ownVM`.
+                          description: Whether the Kubernetes node has kept running, with the same boot ID, since the process
+                            terminated. If so, the volume has everything that the process wrote. The value is final once `durable`
+                            is true. Always false with `ownVM`.
+                          type: boolean
+                        durable:
+                          description: True once all writes of the process are known to survive a power failure, because they
+                            were synchronous or because a recovery candidate has synced them.
                           type: boolean
                         outOfMemory:
                           description: Whether the container was killed because it exceeded its memory limit.

@@ -8,6 +8,7 @@ from typing import Any
 from pydantic import Field, model_validator
 
 from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
+from ccf_operator.api.durability import NodeDurability
 from ccf_operator.model import names
 from ccf_operator.model.node_command import Command as Command
 
@@ -137,8 +138,14 @@ class Ended(StatusModel):
     )
     disk_kept: bool = Field(
         default=False,
-        description="Whether the Kubernetes node was still running, with the same boot ID, after the process "
-        "terminated. If so, everything that the process wrote is on the disk. Always false with `ownVM`.",
+        description="Whether the Kubernetes node has kept running, with the same boot ID, since the process "
+        "terminated. If so, the volume has everything that the process wrote. The value is final once `durable` is "
+        "true. Always false with `ownVM`.",
+    )
+    durable: bool | None = Field(
+        default=None,
+        description="True once all writes of the process are known to survive a power failure, because they were "
+        "synchronous or because a recovery candidate has synced them.",
     )
     out_of_memory: bool = Field(
         default=False, description="Whether the container was killed because it exceeded its memory limit."
@@ -376,6 +383,9 @@ class NodeRecord(StatusModel):
         default=None,
         alias="ownVM",
         description="True if the pod has its own VM. Any termination can then lose the node's last writes.",
+    )
+    durability: NodeDurability | None = Field(
+        default=None, description="When the node's ledger reaches the disk. Absent if nothing syncs it."
     )
     closed_endpoints: list[str] | None = Field(
         default=None,

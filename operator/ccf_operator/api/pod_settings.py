@@ -172,7 +172,8 @@ class Pods(ApiModel):
 
     resources: dict[str, dict[str, int | str]] = Field(
         default_factory=lambda: {"requests": dict(DEFAULT_REQUESTS)},
-        description="Resource requests and limits of the CCF container. The default is enough for a 1 GB ledger if "
+        description="Resource requests and limits of the CCF container, which shares them with the `sync` container if "
+        "the durability is Periodic. The default is enough for a 1 GB ledger if "
         "nodes start from snapshots. Without snapshots, the primary needs additional memory up to the size of the "
         "ledger for each joining node that copies it. A peak of 1.8 GB was measured with a 1 GB ledger and two "
         "joining nodes.",

@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, StringConstraints, model_validator
+from pydantic import Field, PrivateAttr, StringConstraints, model_validator
 
 from ccf_operator.api.backup_location import RestoreSource
 from ccf_operator.api.base import ApiModel
@@ -32,6 +32,7 @@ from ccf_operator.api.ccf_settings import (
     Snapshots,
 )
 from ccf_operator.api.confidential import VIRTUAL_NODE_SELECTOR, VIRTUAL_NODE_TOLERATION, Confidential
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.exposure import NetworkPolicy, Services
 from ccf_operator.api.pod_settings import Pods, Spread
 from ccf_operator.api.references import DataKey, LocalRef, ObjectName
@@ -178,6 +179,15 @@ class Storage(ApiModel):
         "guarantees that only one pod mounts a volume, if the storage driver supports it. It has these costs: ledgers "
         "are not verified while their nodes run, nodes do not start from snapshots, each joining node copies the "
         "entire ledger, no files are deleted, and backups must be VolumeSnapshots.",
+    )
+    # This field must have no default in the CRD. The API server would add it to existing networks.
+    durability: Durability | None = Field(
+        default=None,
+        description="When the ledger reaches the disk. Synchronous: before a transaction commits, so a power failure "
+        "loses nothing. It requires ext4 or XFS, and reduces the throughput. Periodic: about every 100 ms. None: when "
+        "Linux writes it back, usually after 30 seconds. If absent, it is Periodic, except for a confidential network "
+        "and for a network that an operator release without this field created. Changing it starts a rollout. With "
+        "`confidential`, Periodic also changes the security policy.",
     )
     scrub_interval: Duration = Field(
         default=Duration("24h"),
@@ -654,10 +664,33 @@ class CCFNetworkSpec(ApiModel):
         default=LogFormat.TEXT, description="Log format of the CCF nodes: plain text, or one JSON object per line."
     )
 
+    _periodic_by_default: bool = PrivateAttr(default=False)
+
     @property
     def is_confidential(self) -> bool:
         """Return whether the nodes run in attested pods, which contain no code from the operator."""
         return self.confidential is not None
+
+    @property
+    def durability(self) -> Durability:
+        """Return the durability of new nodes."""
+        return self.storage.durability or self.default_durability
+
+    @property
+    def default_durability(self) -> Durability:
+        """Return what an absent `storage.durability` means. Periodic would change a confidential network's policy."""
+        return Durability.PERIODIC if self._periodic_by_default and not self.is_confidential else Durability.NONE
+
+    @property
+    def periodic_by_default(self) -> bool:
+        """Return the value that `with_default_durability` has set."""
+        return self._periodic_by_default
+
+    def with_default_durability(self, *, periodic: bool) -> Self:
+        """Return a copy that knows the network's default, which is in the status (`domain.default_durability`)."""
+        spec = self.model_copy()
+        spec._periodic_by_default = periodic
+        return spec
 
     @property
     def host_data(self) -> str | None:

@@ -251,6 +251,11 @@ class NetworkStatus(StatusModel):
         description="User ID that owns the files on the volumes. Pods run as this user, even if the spec has a "
         "different value.",
     )
+    periodic_by_default: bool | None = Field(
+        default=None,
+        description="Whether an absent `spec.storage.durability` means Periodic. Absent for a network that an "
+        "operator release without that field created.",
+    )
     nodes: list[NodeRecord] = Field(
         default_factory=list,
         description="The CCF nodes of the network.",

@@ -68,7 +68,7 @@ def abort_patch(network: Network) -> Patch:
         changed["command"] = rollout.previous.command
     if rollout.from_storage_class:
         if rollout.from_storage_class != (network.spec.get("storage") or {}).get("storageClassName"):
-            changed["storage"] = {"storageClassName": rollout.from_storage_class}
+            changed["storage"] = {**changed.get("storage", {}), "storageClassName": rollout.from_storage_class}
         elif not changed:
             raise _already_rolling_back(network, f"storage class {rollout.from_storage_class}")
     if not changed and network.status.placement.move is not None:

@@ -23,6 +23,7 @@ from ccf_operator.cli.network import Network
 from ccf_operator.cli.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
 from ccf_operator.cli.status_text import labelled_paragraphs, paragraphs
 from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
 from ccf_operator.domain.presentation.platform_summary import PlatformReason
 from ccf_operator.domain.presentation.reasons import runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
@@ -55,7 +56,7 @@ def screen(
     `node_answers` maps node names to their responses, and is empty if the nodes were not queried. The kubectl `flags`
     are appended to suggested commands. `governance` is set if the service is waiting for its members.
     """
-    sections = [_head(network, now), _next_step_section(network, flags), *_version_warning(network)]
+    sections = [_head(network, now), _next_step_section(network, flags), *_warnings(network)]
     if governance is not None:
         sections.append(members_section(governance))
     elif network.status.governance is not None:
@@ -96,12 +97,13 @@ def _without_volume_list(network: Network) -> str:
     return message
 
 
-def _version_warning(network: Network) -> list[RenderableType]:
-    """Return the message of the VersionOutdated condition if that condition is True."""
+def _warnings(network: Network) -> list[RenderableType]:
+    """Return the messages of the conditions that warn about the CCF version and the durability."""
     return [
         Group(*labelled_paragraphs("Warning:", condition.message, "warn"))
         for condition in network.status.conditions
-        if condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True"
+        if (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
+        or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
     ]
 
 

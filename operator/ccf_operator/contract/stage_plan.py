@@ -133,6 +133,8 @@ class StagePlan:
 
     If this is None, `stage` does not check the disk space.
     """
+    synchronous: bool = False
+    """Whether to make the writes to the generation's ledger synchronous."""
 
     @property
     def recovers(self) -> bool:
@@ -164,7 +166,8 @@ def dump_plan(plan: StagePlan) -> str:
     """Return the plan as JSON that `parse_plan` can read."""
     history = {"history": plan.history.to_json()} if plan.history is not None else {}
     size = {"leastLedgerBytes": plan.least_ledger_bytes} if plan.least_ledger_bytes is not None else {}
-    return json.dumps({**plan.recorded, "version": STAGE_PLAN.version, **history, **size}, indent=2) + "\n"
+    sync = {"synchronous": True} if plan.synchronous else {}
+    return json.dumps({**plan.recorded, "version": STAGE_PLAN.version, **history, **size, **sync}, indent=2) + "\n"
 
 
 def parse_plan(text: str) -> StagePlan:
@@ -216,6 +219,7 @@ def parse_plan(text: str) -> StagePlan:
         former=tuple(_former(it) for it in plan.get("former") or ()),
         history=_history(_required(plan, "history", dict), generation) if "history" in plan else None,
         least_ledger_bytes=_required(plan, "leastLedgerBytes", int) if "leastLedgerBytes" in plan else None,
+        synchronous=_required(plan, "synchronous", bool) if "synchronous" in plan else False,
     )
 
 

@@ -136,6 +136,14 @@ class DiskSpaceReport:
 
 
 @dataclass(frozen=True)
+class SyncCheck:
+    """The result of enabling synchronous writes: the duration of one write if that succeeded, or else the problem."""
+
+    latency_ms: int | None = None
+    problem: str | None = None
+
+
+@dataclass(frozen=True)
 class Report:
     """The result of one run of `stage`.
 
@@ -162,6 +170,10 @@ class Report:
     """The disk space on the volume. It is set if the generation was staged."""
     layout_version: int | None = None
     """The layout version of the volume, if it is newer than this release supports."""
+    sync: SyncCheck | None = None
+    """It is set if the plan requests synchronous writes and the generation was staged."""
+    synced: int | None = None
+    """The last generation of the ledger that a candidate has synced to the disk."""
 
     @property
     def exit_code(self) -> ExitCode:
@@ -185,6 +197,10 @@ class Report:
             report["missingBytes"] = self.missing_bytes
         if self.layout_version is not None:
             report["layoutVersion"] = self.layout_version
+        if self.sync is not None:
+            report["sync"] = {"latencyMs": self.sync.latency_ms, "problem": self.sync.problem}
+        if self.synced is not None:
+            report["synced"] = self.synced
         if self.room is not None:
             report["room"] = {"freeBytes": self.room.free_bytes, "ledgerBytes": self.room.ledger_bytes}
         return {**report, "survey": self.survey.to_json() if self.survey is not None else None}
@@ -199,6 +215,7 @@ def parse_report(text: str) -> Report | None:
     try:
         found = load_report(text)
         outcome, survey, room = found.get("outcome"), found.get("survey"), found.get("room")
+        sync = found.get("sync")
         return Report(
             outcome=Outcome(outcome) if outcome in list(Outcome) else Outcome.FAILED,
             generation=_number(found.get("generation")),
@@ -211,6 +228,8 @@ def parse_report(text: str) -> Report | None:
             missing_bytes=_number(found.get("missingBytes")),
             layout_version=_number(found.get("layoutVersion")),
             room=DiskSpaceReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
+            sync=SyncCheck(_number(sync.get("latencyMs")), str(sync.get("problem") or "") or None) if sync else None,
+            synced=_number(found.get("synced")),
         )
     except UNREADABLE:
         return None

@@ -10,6 +10,7 @@ from __future__ import annotations
 from pydantic import Field
 
 from ccf_operator.api.base import RecordedTxID, StatusModel
+from ccf_operator.api.node_status import Machine
 from ccf_operator.api.restore_status import RestoredBackup, WriteRisk
 from ccf_operator.api.service_status import Configuration, LedgerVersions
 from ccf_operator.model.identity import key_fingerprint
@@ -48,8 +49,12 @@ class VolumeAnnotation(StatusModel):
     node_id: str | None = Field(default=None, description="CCF node ID of the node that wrote the last generation.")
     disk_kept: bool = Field(
         default=False,
-        description="Whether that node terminated while its Kubernetes node kept running. If so, all of its writes "
-        "are on the volume.",
+        description="Whether that node has terminated, and all of its writes are on the volume.",
+    )
+    cached_on: Machine | None = Field(
+        default=None,
+        description="The Kubernetes node whose page cache may hold some of those writes. `diskKept` applies only "
+        "while that Kubernetes node has the same boot ID.",
     )
     write_risk: WriteRisk | None = Field(
         default=None, description="Why the writes of that node may never have left its pod."

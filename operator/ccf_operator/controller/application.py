@@ -210,20 +210,21 @@ class Operator:
         operator_pods = OperatorPods(settings.pod_namespace, settings.pod_labels) if settings.pod_labels else None
         platform = Platform(settings.image, settings.cluster_domain, operator_pods, ipv6_first=":" in settings.pod_ip)
         member = OperatorMember(self._gateway.get_secret)
+        observer = Observer(
+            self._gateway,
+            member=member,
+            ask=self.metrics.counting_polls(partial(node_client.ask, pool=ConnectionPool())),
+            ask_governance=partial(ask_governance, pool=ConnectionPool()),
+            cluster_domain=settings.cluster_domain,
+            stage_image=settings.image,
+            clock=self.clock,
+            notify=wake.set,
+            reachability=self._reachability,
+            inventory=self.cache.hosts,
+        )
         reconciler = Reconciler(
             gateway=self._gateway,
-            observer=Observer(
-                self._gateway,
-                member=member,
-                ask=self.metrics.counting_polls(partial(node_client.ask, pool=ConnectionPool())),
-                ask_governance=partial(ask_governance, pool=ConnectionPool()),
-                cluster_domain=settings.cluster_domain,
-                stage_image=settings.image,
-                clock=self.clock,
-                notify=wake.set,
-                reachability=self._reachability,
-                inventory=self.cache.hosts,
-            ),
+            observer=observer,
             executor=Executor(self._gateway, platform, member, namespaces=settings.namespaces, gaps=self.gaps),
             decide=self.decide,
             namespace=namespace,
@@ -234,6 +235,7 @@ class Operator:
                 clock=self.clock,
                 notify_routine=wake.set_routine,
                 polled=self.metrics.node_polled,
+                poll_sidecars=observer.sync_poller.refresh,
             ),
             withheld=lambda: self.definitions.problem_of(labels.KIND),
             gaps=self.gaps,

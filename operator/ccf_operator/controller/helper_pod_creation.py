@@ -1,4 +1,4 @@
-"""Creates a helper pod so that the namespace admits it wherever it admits the network's nodes."""
+"""Creates helper pods and sidecars so that the namespace admits them wherever it admits the network's nodes."""
 
 from __future__ import annotations
 
@@ -6,12 +6,14 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.pod_settings import Pods
-from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES
+from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels, logs
 from ccf_operator.render.helper_pod_builder import fitted
+from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
 
 _CCF_ROLES = frozenset({labels.Role.NODE, labels.Role.CANDIDATE, labels.Role.WINNER})
 
@@ -39,6 +41,22 @@ async def create_helper_pod(gateway: Gateway, create: Create, manifest: Raw, pod
             raise
     # The earlier class of the running nodes was deleted.
     return await _create_fitted(create, _with_class(manifest, None), pods, limit_ranges)
+
+
+async def create_node_pod(gateway: Gateway, create: Create, manifest: Raw, order: NodeOrder) -> str:
+    """Create a node's pod with `create`, and add its `sync` container if it needs one. Raises KubeError.
+
+    If the namespace admits the pod only without that container, CCF runs without it, and the status reports that.
+    """
+    if needs_sync_container(order):
+        limit_ranges = await _limit_ranges(gateway, order.network.namespace)
+        try:
+            return await create(with_sync_container(manifest, order, limit_ranges))
+        except KubeError as error:
+            if reason_of(error) not in MAY_CONCERN_SIDECAR:
+                raise
+            _log.warning("pod with a sync container was refused", pod=order.record.name, error=str(error))
+    return await create(manifest)
 
 
 async def _create_fitted(create: Create, manifest: Raw, pods: Pods | None, limit_ranges: list[Raw]) -> str:

@@ -12,6 +12,7 @@ from enum import StrEnum
 from functools import lru_cache
 
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.rollout_status import Revision
@@ -69,6 +70,19 @@ class ReadProgress:
     file: str = ""
     awaits_history: bool = False
     """Whether the container is waiting for or receiving ledger files that its volume lacks."""
+
+
+@dataclass(frozen=True)
+class SyncReport:
+    """The seconds since a `sync` container's last known successful sync, and the problem that it has now, if any."""
+
+    age: float
+    problem: str | None = None
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the age is too high to be explained by a busy disk or by one lost request."""
+        return self.age > 10
 
 
 @dataclass(frozen=True)
@@ -156,6 +170,10 @@ class PodView:
     """The suffix of the name that a node publishes, or None if it publishes its name in cluster DNS."""
     own_vm: bool = False
     """Whether a node's pod has its own VM."""
+    durability: Durability = Durability.NONE
+    """The durability that a node's pod was created for."""
+    syncer: ContainerView | None = None
+    """The sidecar that syncs the ledger periodically, or None if the pod does not have it."""
     is_staging: bool = False
     """Whether this is a staging pod, which runs only `stage` (`domain.staging_pods`)."""
     follows_staging_pod: bool = False
@@ -182,7 +200,7 @@ class PodView:
     @property
     def every_container(self) -> Mapping[str, ContainerView]:
         """All containers by name, including injected ones."""
-        ours = {"stage": self.stage, "ccf": self.ccf, "scanner": self.scanner}
+        ours = {"stage": self.stage, "ccf": self.ccf, "scanner": self.scanner, "sync": self.syncer or ContainerView()}
         return {**{name: view for name, view in ours.items() if view != ContainerView()}, **self.others}
 
 
@@ -470,7 +488,7 @@ class Observation:
     generation: int
     deleting: bool
     spec: CCFNetworkSpec
-    """The spec with the effective user ID for pods filled in (`domain.membership.volume_user`)."""
+    """The spec with the effective user ID (`domain.membership.volume_user`) and default durability filled in."""
     status: NetworkStatus
     inputs: SpecReferences
     pods: Mapping[str, PodView]
@@ -529,6 +547,8 @@ class Observation:
     """The SEV-SNP host data in the join policy. It is read only while a new security policy waits to be rolled out."""
     read: Mapping[str, ReadProgress] = field(default_factory=dict)
     """The progress that each running `stage` container reported, by pod name."""
+    syncs: Mapping[str, SyncReport] = field(default_factory=dict)
+    """The last report of each running `sync` container, by pod name."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)
     """The logs of terminated image probe pods and refused joiners, by pod UID."""
     answer_age: timedelta = timedelta()

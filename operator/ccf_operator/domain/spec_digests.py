@@ -10,6 +10,7 @@ import json
 from collections.abc import Mapping, Set
 from typing import Any
 
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -33,7 +34,7 @@ _NON_POD_FIELDS = {
     "cose_signatures",
     "service_configuration",
 }
-"""The spec fields that do not affect the pod of a joining or recovering node."""
+"""The spec fields that do not affect the pod of a joining or recovering node, apart from `storage.durability`."""
 
 _NEW_POD_FIELDS = {"image_pull_policy", "image_pull_secrets", "certificates", "ccf_version", "service_data"}
 """The spec fields that affect only new pods. Changing them does not replace running nodes."""
@@ -90,8 +91,14 @@ def _revision_fields(spec: CCFNetworkSpec) -> dict[str, Any]:
 
 
 def revision_settings(spec: CCFNetworkSpec) -> str:
-    """Return the input of `revision_digest` as JSON."""
-    return json.dumps(_revision_fields(spec), sort_keys=True, separators=(",", ":"))
+    """Return the settings that `revision_digest` covers, as JSON.
+
+    The network's default durability is left out, so that a plugin that does not know the field can still restore them.
+    """
+    settings = {name: value for name, value in _revision_fields(spec).items() if name != "storage"}
+    if spec.durability is not spec.default_durability:
+        settings["storage"] = {"durability": spec.durability.value}
+    return json.dumps(settings, sort_keys=True, separators=(",", ":"))
 
 
 def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
@@ -103,8 +110,9 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
         return spec
     fields = spec.model_dump(mode="json", exclude_defaults=True)
     divided = {*_FOR_THE_OPERATOR, *_FOR_THE_SCHEDULER}
+    fields.get("storage", {}).pop("durability", None)
     for name, value in _revision_fields(spec).items():
-        all_parts = fields.pop(name)
+        all_parts = fields.pop(name, {})
         if name in divided:
             fields[name] = {part: kept for part, kept in all_parts.items() if part not in value}
     try:
@@ -115,7 +123,7 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
             fields[name] = {**fields.get(name, {}), **value} if name in divided else value
         if fields.get("image") != spec.image:
             fields.pop("ccf_version", None)
-        return CCFNetworkSpec.model_validate(fields)
+        return CCFNetworkSpec.model_validate(fields).with_default_durability(periodic=spec.periodic_by_default)
     except (ValueError, TypeError):
         return spec
 
@@ -131,7 +139,10 @@ def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
 def _node_fields(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
     """Return the spec's non-default fields, except for `without` and the fields that affect no node."""
     values = spec.model_dump(mode="json", exclude=set(without), exclude_defaults=True)
-    return _without_parts(values, _FOR_THE_OPERATOR)
+    storage = {name: value for name, value in values.get("storage", {}).items() if name != "durability"}
+    if spec.durability is not Durability.NONE:  # None must have the digest that it had before the field existed.
+        storage["durability"] = spec.durability.value
+    return _without_parts({**values, "storage": storage}, _FOR_THE_OPERATOR)
 
 
 def _without_parts(values: dict[str, Any], left_out: Mapping[str, Set[str]]) -> dict[str, Any]:

@@ -13,8 +13,9 @@ from typing import Any
 from pydantic import ValidationError
 
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
-from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, generation_number
+from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
 from ccf_operator.domain.observation import (
     ClaimView,
     ContainerView,
@@ -114,6 +115,8 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     is_staging = any(one.get("name") == STAGE for one in spec.get("containers") or ())
     stage = container_view(status.get("containerStatuses" if is_staging else "initContainerStatuses"), STAGE)
     has_stage = is_staging or any(one.get("name") == STAGE for one in spec.get("initContainers") or ())
+    has_syncer = any(one.get("name") == SYNC for one in spec.get("initContainers") or ())
+    durability = (metadata.get("annotations") or {}).get(labels.DURABILITY)
     report = None if has_stage else (metadata.get("annotations") or {}).get(labels.STAGE_REPORT)
     return PodView(
         name=metadata["name"],
@@ -141,6 +144,8 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         join_port=_join_port(spec),
         dns_suffix=(metadata.get("annotations") or {}).get(labels.DNS_SUFFIX) or None,
         own_vm=labels.OWN_VM in (metadata.get("annotations") or {}),
+        durability=next((one for one in Durability if one == durability), Durability.NONE),
+        syncer=container_view(status.get("initContainerStatuses"), SYNC) if has_syncer else None,
         images={
             str(one.get("name")): str(one.get("image") or "")
             for one in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
@@ -219,7 +224,7 @@ def _join_port(spec: Mapping[str, Any]) -> int | None:
 
 def _others(status: Mapping[str, Any]) -> dict[str, ContainerView]:
     reported = [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
-    names = {str(one.get("name")) for one in reported} - {STAGE, CCF, SENDER, *SCANNERS}
+    names = {str(one.get("name")) for one in reported} - {STAGE, CCF, SYNC, SENDER, *SCANNERS}
     return {name: container_view(reported, name) for name in sorted(names)}
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.api.ccf_settings import Attestation, EndorsementsServer, LogLevel
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.model import labels, names, security_policy
@@ -18,6 +19,24 @@ from ccf_operator.render.node_spec import NodeOrder
 
 _IN_WORKING_DIRECTORY = ("/bin/sh", "-c", f'cd {layout.WORK} && exec "$@"', layout.CCF)
 """The prefix of the command. CCF needs a writable working directory, but the policy allows only that of the image."""
+
+_SYNC = f"sync -f {layout.CURRENT}"
+_SYNCING_SCRIPT = (
+    f"cd {layout.WORK} || exit",
+    '"$@" & ccf=$!',
+    """for signal in TERM HUP; do trap "again=1; kill -$signal $ccf" $signal; done""",
+    f"while sleep 0.1; do {_SYNC} || sleep 10; done & loop=$!",
+    'again=1; while [ -n "$again" ]; do again=; wait $ccf; status=$?; done',
+    "kill $loop",
+    _SYNC,
+    "exit $status",
+)
+_WITH_PERIODIC_SYNC = ("/bin/sh", "-c", "; ".join(_SYNCING_SCRIPT), layout.CCF)
+"""The prefix of the command for the durability Periodic. The shell stays, so that it can sync after CCF has exited.
+
+It passes on the signals that stop CCF, and exits with CCF's exit code. A signal interrupts `wait`, which is then
+repeated. The pause after a failed sync keeps the error messages from filling the log.
+"""
 
 _THIM_VARIABLE = "THIM_ADDRESS"
 _THIM_PLACEHOLDER = "===VIRTUALNODE2.CC.THIM.ADDRESS==="
@@ -46,9 +65,10 @@ def attested(manifest: dict[str, Any], order: NodeOrder) -> dict[str, Any]:
         name: value for name, value in body["securityContext"].items() if name not in _DENIED_IN_POD
     }
     [ordinary] = body["containers"]
+    prefix = _WITH_PERIODIC_SYNC if spec.durability is Durability.PERIODIC else _IN_WORKING_DIRECTORY
     container = {
         **{name: value for name, value in ordinary.items() if name != "workingDir"},
-        "command": [*_IN_WORKING_DIRECTORY, *spec.command],
+        "command": [*prefix, *spec.command],
         "env": _environment(spec),
         "securityContext": {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True},
     }

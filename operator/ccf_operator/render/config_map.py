@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
 from ccf_operator.contract import layout
 from ccf_operator.contract.stage_plan import Former, HistoryPlan, StagePlan, dump_plan
@@ -61,6 +62,7 @@ def stage_plan(order: NodeOrder) -> StagePlan:
         recovery_count=order.recovery_count,
         configuration=order.configuration,
         least_ledger_bytes=record.least_ledger_bytes,
+        synchronous=order.spec.durability is Durability.SYNCHRONOUS and not order.spec.is_confidential,
         former=tuple(place for node in order.former for place in _former(node)),
         history=_history(order, record.history) if record.history is not None else None,
     )

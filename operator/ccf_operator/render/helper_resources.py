@@ -1,4 +1,4 @@
-"""Chooses the CPU, memory and ephemeral storage of a helper pod.
+"""Chooses the CPU, memory and ephemeral storage of a helper pod, and of the sidecar in a node's pod.
 
 No fixed values suit every namespace. The nodes' own values always pass a LimitRange, but a helper pod often runs on a
 Kubernetes node that a CCF node has nearly filled. Small values can be scheduled there, but can violate a minimum or a
@@ -37,6 +37,8 @@ class _Amounts:
 
 _SMALL = {_CPU: _Amounts(10, 2000), _MEMORY: _Amounts(64 * _MI, 256 * _MI), _STORAGE: _Amounts(64 * _MI)}
 
+_SIDECAR = {_CPU: 50, _MEMORY: 32 * _MI, _STORAGE: 16 * _MI}
+
 _LARGEST_CPU_REQUEST = 100
 """The millicores up to which a ratio raises the CPU request. Beyond that, the ratio lowers the limit instead."""
 
@@ -63,14 +65,7 @@ def helper_resources(
     `nodes` are the resources of the CCF nodes, and are empty if the pod has no network. The values in `configured` are
     never changed. With `like_nodes`, the other values start from those of the nodes instead of from small ones.
     """
-    items = [
-        item
-        for one in limit_ranges
-        for item in one["spec"].get("limits") or ()
-        if item.get("type") in ("Container", "Pod")
-    ]
-    kinds = ("min", "max", "maxLimitRequestRatio", "default", "defaultRequest")
-    constrained = {name for item in items for kind in kinds for name in item.get(kind) or ()}
+    items, constrained = _constraints(limit_ranges, "Container", "Pod")
     given = configured.model_dump(by_alias=True, exclude_none=True) if configured is not None else {}
     chosen: dict[str, _Amounts] = {}
     for name in (*_STANDARD, *sorted(constrained.difference(_STANDARD))):
@@ -84,6 +79,44 @@ def helper_resources(
             wanted = node if like_nodes else _small(name, node, constrained=name in constrained)
             ceiling = _least(_LARGEST_CPU_REQUEST, node.request or None) if name == _CPU and not like_nodes else None
             chosen[name] = _fit(wanted, _amounts(given, name), bounds, ceiling)
+    return _as_resources(chosen)
+
+
+def shared_with_sidecar(
+    nodes: Resources, limit_ranges: LimitRanges
+) -> tuple[dict[str, dict[str, int | str]], dict[str, dict[str, str]]]:
+    """Divide the resources of a node between its CCF container and a sidecar, and return both parts in that order.
+
+    The sidecar gets a request or a limit only if the node has one. It gets at most half of it, unless a LimitRange
+    requires more. The API server then rejects the pod.
+    """
+    items, constrained = _constraints(limit_ranges, "Container")
+    remaining: dict[str, _Amounts] = {}
+    # A LimitRange would otherwise give the sidecar its default number of devices.
+    sidecar = dict.fromkeys(sorted(constrained.difference(_STANDARD)), _Amounts(0, 0))
+    for name, wanted in _SIDECAR.items():
+        bounds = _bounds(items, name)
+        node = _with_defaults(_amounts(nodes, name), bounds.default)
+        totals = node.request, node.limit
+        shares = [total and max(min(wanted, total // 2), bounds.minimum) for total in totals]
+        sidecar[name] = _Amounts(*shares)
+        remaining[name] = _Amounts(
+            *(it and max(0, it - (share or 0)) for it, share in zip(totals, shares, strict=True))
+        )
+    reduced = _as_resources(remaining)
+    return {kind: {**nodes.get(kind, {}), **reduced.get(kind, {})} for kind in {**nodes, **reduced}}, _as_resources(
+        sidecar
+    )
+
+
+def _constraints(limit_ranges: LimitRanges, *types: str) -> tuple[list[Mapping[str, Any]], set[str]]:
+    """Return the items of these types in the LimitRanges, and the names of the resources that they constrain."""
+    items = [item for one in limit_ranges for item in one["spec"].get("limits") or () if item.get("type") in types]
+    kinds = ("min", "max", "maxLimitRequestRatio", "default", "defaultRequest")
+    return items, {name for item in items for kind in kinds for name in item.get(kind) or ()}
+
+
+def _as_resources(chosen: Mapping[str, _Amounts]) -> dict[str, dict[str, str]]:
     requests = {name: _format(name, one.request) for name, one in chosen.items() if one.request is not None}
     limits = {name: _format(name, one.limit) for name, one in chosen.items() if one.limit is not None}
     return {kind: values for kind, values in (("requests", requests), ("limits", limits)) if values}

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.pod_settings import UserAssignment
 from ccf_operator.api.rollout_status import Revision
@@ -78,6 +79,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **({labels.JOIN_TARGET: record.join_target} if record.join_target is not None else {}),
                 **({labels.DNS_SUFFIX: record.dns_suffix} if record.dns_suffix is not None else {}),
                 **({labels.OWN_VM: "true"} if record.own_vm else {}),
+                **({labels.DURABILITY: spec.durability.value} if spec.durability is not Durability.NONE else {}),
             },
             "finalizers": [labels.POD_FINALIZER],
             "ownerReferences": [labels.owner_reference(network)],

@@ -122,6 +122,14 @@ def sync_file(path: Path) -> None:
     _sync(os.open(path, os.O_RDONLY))
 
 
+def sync_files_in(directory: Path) -> None:
+    """Flush a directory and the files in it, which another process wrote, to disk. Raises OSError."""
+    for path in directory.iterdir():
+        if path.is_file():
+            sync_file(path)
+    sync_directory(directory)
+
+
 def _sync(descriptor: int) -> None:
     try:
         os.fsync(descriptor)

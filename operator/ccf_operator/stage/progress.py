@@ -10,17 +10,25 @@ import contextlib
 import json
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Protocol
 
 from ccf_operator.stage.listening import listen
-from ccf_operator.stage.reading import Reading
 
 _REQUEST_TIMEOUT = 1.0
 """The time in seconds that a client has to send its request. The server handles one client at a time."""
 
 
+class Progress(Protocol):
+    """The state that is served: that of a `Reading`, or that of the periodic sync."""
+
+    def to_json(self) -> Mapping[str, object]:
+        """Return the body of the response."""
+        ...
+
+
 @contextlib.contextmanager
-def serve_progress(reading: Reading, address: str) -> Iterator[None]:
+def serve_progress(reading: Progress, address: str) -> Iterator[None]:
     """Serve progress at `host:port` while the context is active. An empty host means all addresses."""
     listening = _listen(address)
     if listening is None:
@@ -43,7 +51,7 @@ def _listen(address: str) -> socket.socket | None:
         return None
 
 
-def _serve(listening: socket.socket, reading: Reading) -> None:
+def _serve(listening: socket.socket, reading: Progress) -> None:
     while True:
         try:
             client, _ = listening.accept()

@@ -9,17 +9,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
-from ccf_operator.contract.layout import HISTORY
+from ccf_operator.contract.layout import HISTORY, LEDGER
 from ccf_operator.contract.stage_plan import StagePlan
-from ccf_operator.contract.stage_report import Outcome, Report
+from ccf_operator.contract.stage_report import Outcome, Report, SyncCheck
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.comparison import list_uncompared
-from ccf_operator.stage.durable_files import create_file
+from ccf_operator.stage.durable_files import create_file, sync_files_in
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import (
     find_starting_point,
+    ledger_directories,
     link_files,
     snapshot_directories,
     start_from,
@@ -37,6 +38,7 @@ from ccf_operator.stage.room import (
     require_writable,
 )
 from ccf_operator.stage.surveying import Say, report_survey, survey_on_volume, survey_with_comparison_deadline
+from ccf_operator.stage.synchronous_writes import enable_synchronous_writes
 from ccf_operator.stage.volume_check import check_volume
 
 if TYPE_CHECKING:
@@ -67,13 +69,17 @@ def stage(
         directory = generations.claim(volume, plan)
         say("claimed", generation=plan.generation, node=plan.node, command=plan.command)
         generations.prepare(directory, plan)
+        # This precedes all copies, because CCF appends to copied files and only new files inherit the setting.
+        sync = enable_synchronous_writes(directory / LEDGER) if plan.synchronous else None
         if plan.recovers:
-            return _recover(volume, plan, directory, say, reading)
-        if plan.history is None:
-            return Report(Outcome.STAGED, plan.generation, room=require_room_for_ledger(directory, plan))
-        snapshot = receive_snapshot(directory, plan, say, reading, receive)
-        snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
-        return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
+            report = _recover(volume, plan, directory, say, reading)
+        else:
+            report = _start_or_join(volume, plan, directory, say, reading, receive)
+        return (
+            _sync_inherited_files(volume, plan, replace(report, sync=sync))
+            if report.outcome is Outcome.STAGED
+            else report
+        )
     except Outdated as outdated:
         return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))
     except Claimed as claimed:
@@ -92,6 +98,35 @@ def stage(
         return Report(Outcome.FAILED, plan.generation, error=str(reason))
     except OSError as error:
         return report_failure(error, plan.generation)
+
+
+def _start_or_join(
+    volume: Path, plan: StagePlan, directory: Path, say: Say, reading: Reading, receive: Receive
+) -> Report:
+    snapshot = None
+    if plan.history is not None:
+        snapshot = receive_snapshot(directory, plan, say, reading, receive)
+        snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
+    return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
+
+
+def _sync_inherited_files(volume: Path, plan: StagePlan, report: Report) -> Report:
+    """Sync the files of earlier nodes that the node starts from, and add the result to the report.
+
+    Those files can still be in the page cache, and a link is only as durable as its target. A failure does not stop the
+    node, because the survey has judged the ledger. The report then claims no durability.
+    """
+    generations_read = (*plan.lineage, plan.generation)
+    try:
+        for directory in (
+            *ledger_directories(volume, generations_read),
+            *snapshot_directories(volume, [plan.generation]),
+        ):
+            sync_files_in(directory)
+    except OSError as error:
+        failed = SyncCheck(problem=f"The earlier ledger could not be synced: {error.strerror}.")
+        return replace(report, sync=failed if report.sync is not None else None)
+    return replace(report, synced=plan.lineage[-1] if plan.recovers else None)
 
 
 def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: Reading) -> Report:

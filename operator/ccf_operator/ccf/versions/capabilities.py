@@ -74,6 +74,7 @@ class Capability(StrEnum):
     PEERS_RECONNECT = "PeersReconnect"
     REPLICATION_RESUMES = "ReplicationResumes"
     BACKPRESSURE_OF_SLOW_DISKS = "BackpressureOfSlowDisks"
+    REPLIES_BEFORE_WRITES = "RepliesBeforeWrites"
 
     COSE_ONLY_LEDGERS = "COSEOnlyLedgers"
     EQUAL_CHUNKS = "EqualChunks"
@@ -354,6 +355,13 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "A primary resumes replication after elections and lost connections. In earlier releases, its most recent "
         "writes can block replication.",
         "#8242, #8293, #8336",
+    ),
+    Capability.REPLIES_BEFORE_WRITES: Row(
+        since("7.0.15"),
+        "Replies to clients do not wait for earlier ledger writes. A single node can therefore report a commit that "
+        "it has not written, and its recovery requires approval. Networks of two or more nodes are not affected.",
+        "#8117",
+        Evidence.INFERRED,
     ),
     Capability.BACKPRESSURE_OF_SLOW_DISKS: Row(
         since("7.0.19"),

@@ -31,7 +31,8 @@ from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.cli.preflight.sample_objects import Sample, fit, network_ref, samples, service_samples
 from ccf_operator.cli.preflight.security_policy import judge_policy
 from ccf_operator.cli.tolerant_reading import known_parts, read_spec, read_status
-from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES
+from ccf_operator.domain.default_durability import is_periodic_by_default
+from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
 from ccf_operator.domain.observation import PolicyInputs
 from ccf_operator.domain.spec_references import needed_config_maps
 from ccf_operator.model import labels
@@ -147,6 +148,7 @@ class Checklist:
             return [*findings, Finding(NETWORK, Result.FAILURE, message, "Correct it, so that the other checks run.")]
         except Failure as failure:
             return [*findings, Finding(NETWORK, Result.FAILURE, failure.why, failure.fix)]
+        spec = spec.with_default_durability(periodic=is_periodic_by_default(status))
         network = network_ref(name, namespace, stored["metadata"]["uid"] if stored is not None else None)
         backups = await self._backups(network)
         destinations = [] if isinstance(backups, Refused) else backups.destinations
@@ -166,6 +168,7 @@ class Checklist:
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
             *storage.judge_class(spec.storage, classes),
             storage.judge_access_mode(spec.storage, destinations),
+            storage.judge_durability(spec, status, admitted.get("pod.joiner")),
             *await self._members(network, spec, status),
             *await self._recovery(spec),
             *self._ledgers(network, status, backups),
@@ -184,7 +187,10 @@ class Checklist:
         user = operator.user if self.as_operator and operator is not None else None
         ranges = await self.cluster.items("limitranges", network.namespace)
         known_ranges = [] if isinstance(ranges, Refused) else ranges
-        wanted = [fit(one, spec, known_ranges) for one in samples(spec, network, image, destinations, self.now, policy)]
+        wanted = [
+            fit(one, spec, known_ranges)
+            for one in samples(spec, network, image, destinations, self.now, policy, known_ranges)
+        ]
         responses = await asyncio.gather(*(self._try_create(one, user) for one in wanted))
         context = DryRunContext(user is not None, image if image == _ASSUMED_IMAGE else None, self.manifest.names)
         for_helpers = replace(context, unread_limit_ranges=ranges) if isinstance(ranges, Refused) else context
@@ -201,7 +207,8 @@ class Checklist:
     async def _try_create(self, sample: Sample, user: str | None) -> Object | Refused:
         """Try the sample and then its fallback, in the same way as `controller.helper_pod_creation`."""
         first = await self.cluster.try_create(sample.manifest, user)
-        if sample.fallback is None or not isinstance(first, Refused) or first.reason not in MAY_CONCERN_RESOURCES:
+        retried = MAY_CONCERN_RESOURCES if sample.is_helper else MAY_CONCERN_SIDECAR
+        if sample.fallback is None or not isinstance(first, Refused) or first.reason not in retried:
             return first
         second = await self.cluster.try_create(sample.fallback, user)
         return first if isinstance(second, Refused) and first.reason is ObstacleReason.QUOTA_EXCEEDED else second

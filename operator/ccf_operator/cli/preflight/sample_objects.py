@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -25,6 +25,7 @@ from ccf_operator.render.node_spec import NodeOrder, Platform
 from ccf_operator.render.pod import pod
 from ccf_operator.render.services import governance_service, services
 from ccf_operator.render.staging_pod import staging_pod
+from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
 
 _UID = "00000000-0000-4000-8000-000000000000"
 """The UID from which the samples' names are derived, so that they differ from those of existing objects."""
@@ -39,7 +40,7 @@ class Sample:
     id: str
     manifest: Object
     fallback: Object | None = None
-    """The pod that the operator tries next if a policy refuses the resources of `manifest`."""
+    """The pod that the operator tries next if a policy refuses the resources or the sidecar of `manifest`."""
 
     @property
     def is_helper(self) -> bool:
@@ -59,6 +60,7 @@ def samples(
     destinations: Sequence[Destination],
     now: datetime,
     policy: PolicyInputs | None = None,
+    limit_ranges: Sequence[Object] = (),
 ) -> list[Sample]:
     """Return the samples of a network. `image` is the operator's image.
 
@@ -77,8 +79,8 @@ def samples(
             machine=Machine(name=_NAME),
         )
 
-    def node_pod(command: Command, render: Callable[[NodeOrder], Object] = pod) -> Object:
-        order = NodeOrder(
+    def order(command: Command) -> NodeOrder:
+        return NodeOrder(
             platform=Platform(image),
             network=network,
             spec=with_policy(spec, policy.given),
@@ -89,17 +91,25 @@ def samples(
             inputs=SpecReferences(policy=policy),
             ccf_version=version_or_none(spec.ccf_version),
         )
-        return render(order)
 
-    node, winner = record(Command.JOIN), node_pod(Command.RECOVER)
-    winner["metadata"]["labels"][labels.ROLE] = labels.Role.WINNER.value
+    def node_sample(check: str, command: Command, role: labels.Role | None = None) -> Sample:
+        plain = pod(wanted := order(command))
+        if role is not None:
+            plain["metadata"]["labels"][labels.ROLE] = role.value
+        if not needs_sync_container(wanted):
+            return Sample(check, plain)
+        return Sample(check, with_sync_container(plain, wanted, limit_ranges), plain)
+
+    node = record(Command.JOIN)
+    found = [
+        node_sample("pod.first-node", Command.START),
+        node_sample("pod.joiner", Command.JOIN),
+        node_sample("pod.candidate", Command.RECOVER),
+        node_sample("pod.winner", Command.RECOVER, labels.Role.WINNER),
+    ]
     probe = ProbeImage(names.image_probe(network.name, _UID))
     manifests = {
-        "pod.first-node": node_pod(Command.START),
-        "pod.joiner": node_pod(Command.JOIN),
-        "pod.candidate": node_pod(Command.RECOVER),
-        "pod.winner": winner,
-        **({"pod.staging": node_pod(Command.JOIN, staging_pod)} if spec.is_confidential else {}),
+        **({"pod.staging": staging_pod(order(Command.JOIN))} if spec.is_confidential else {}),
         "pod.probe": helper_pods.image_probe_pod(spec, network, probe),
         "pod.scanner": helper_pods.scanner_pod(spec, network, image, volume, _UID),
         "pod.comparer": helper_pods.comparer_pod(spec, network, image, node),
@@ -108,7 +118,7 @@ def samples(
         "pod.scrubber": helper_pods.scrubber_pod(spec, network, image, node, whole=True, remove=()),
         "pod.spare-scrubber": helper_pods.spare_scrubber_pod(spec, network, image, volume, 1),
     }
-    found = [Sample(check, manifest) for check, manifest in manifests.items()]
+    found += [Sample(check, manifest) for check, manifest in manifests.items()]
     if spec.pods.runtime_class_name is not None:
         found.append(Sample("pod.scrubber", helper_pods.write_checker_pod(spec, network, image, node, TxID(2, 1))))
     for destination in destinations or [Destination.model_validate(_DEFAULT_DESTINATION)]:

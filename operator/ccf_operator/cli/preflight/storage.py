@@ -1,13 +1,18 @@
-"""Judges the StorageClass and the access mode of a network's volumes."""
+"""Judges the StorageClass, the access mode and the durability of a network's volumes."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from ccf_operator.api.backup_location import Destination
-from ccf_operator.api.spec import AccessMode, Storage
+from ccf_operator.api.durability import Durability
+from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Storage
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.contract.layout import SYNC
+from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
 
 CLASS, RECLAIM_POLICY, BINDING_MODE = "storage.class", "storage.reclaim-policy", "storage.binding-mode"
 
@@ -79,3 +84,29 @@ def judge_access_mode(storage: Storage, destinations: Sequence[Destination]) -> 
         "ledger. The check cannot tell whether the storage driver supports this mode.",
         "Unless you need this mode, create the network with spec.storage.accessMode: ReadWriteOnce.",
     )
+
+
+def judge_durability(spec: CCFNetworkSpec, status: NetworkStatus, admitted: Object | None) -> Finding:
+    """Return whether the ledger is synced. `admitted` is the node pod that a dry run returned, if any."""
+    check = "storage.durability"
+    if spec.durability is Durability.NONE:
+        choices = "Periodic, and generate a new security policy" if spec.is_confidential else "Synchronous or Periodic"
+        message = "Nothing syncs the ledger, so a power failure can lose about 30 seconds of committed transactions."
+        return Finding(check, Result.WARNING, message, f"Set spec.storage.durability to {choices}.")
+    if spec.durability is Durability.SYNCHRONOUS and spec.is_confidential:
+        message = "The operator cannot verify synchronous writes in a confidential pod, so nothing syncs the ledger."
+        return Finding(check, Result.WARNING, message, "Set spec.storage.durability to Periodic.")
+    for condition in status.conditions:
+        if condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS:
+            return Finding(check, Result.WARNING, condition.message, "See the runbook ledger-not-synced.md.")
+    if spec.durability is Durability.SYNCHRONOUS:
+        message = "Synchronous writes require ext4 or XFS. The Durable condition shows whether they are verified."
+        return Finding(check, Result.PASS, message)
+    sidecars = admitted["spec"].get("initContainers") or () if admitted is not None else None
+    if sidecars and not any(one["name"] == SYNC and one.get("restartPolicy") == "Always" for one in sidecars):
+        message = (
+            f"The namespace does not admit a node's pod with its sidecar container {SYNC}, which syncs the ledger."
+        )
+        fix = "Allow that container in your LimitRanges and admission policies, or use the durability Synchronous."
+        return Finding(check, Result.WARNING, message, fix)
+    return Finding(check, Result.PASS, "The ledger is synced about every 100 ms. A power failure requires approval.")

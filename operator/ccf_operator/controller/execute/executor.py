@@ -24,7 +24,7 @@ from ccf_operator.contract.volume_annotation import read_annotation, write_annot
 from ccf_operator.controller.execute import effect_checks as checks
 from ccf_operator.controller.execute.owned_objects import OwnedObjects
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
-from ccf_operator.controller.helper_pod_creation import create_helper_pod
+from ccf_operator.controller.helper_pod_creation import create_helper_pod, create_node_pod
 from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
@@ -347,7 +347,8 @@ class Executor:
         config_map, pod = node_objects(wanted)
         if (name := pod["metadata"]["name"]) in observation.pods:
             await checks.check_config_digest(self.gateway, network.namespace, name, config_map)
-        return await self.objects.create_all(*filter(None, [policy_copy(wanted)]), config_map, pod)
+        outcome = await self.objects.create_all(*filter(None, [policy_copy(wanted)]), config_map)
+        return await create_node_pod(self.gateway, self.objects.create, pod, wanted) or outcome
 
     def _history_sender(
         self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.SendHistory

@@ -52,6 +52,8 @@ class NodeMonitor:
     """Called instead of `notify` if the nodes are unchanged but a reconcile is due."""
     polled: Callable[[bool], None] = lambda _answered: None
     """Called after each poll, with whether the node responded."""
+    poll_sidecars: Callable[[], None] = lambda: None
+    """Called before each poll, to start the background polls of the `sync` containers that are due."""
     committed: HighWaterMark | None = None
     """The highest TxID that a node has reported as committed. The status can lag behind it."""
 
@@ -86,6 +88,7 @@ class NodeMonitor:
                 cleanup.callback(node.connection.close)
             while not missed() and not self.is_mark_old(network):
                 await asyncio.sleep(self._pause())
+                self.poll_sidecars()
                 if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
                     return False
         return True

@@ -33,12 +33,15 @@ from ccf_operator.controller.observe.policy_reader import read_policies
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.observe.stage_poller import StagePoller
+from ccf_operator.controller.observe.sync_poller import SyncPoller
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.cluster.namespace_termination import may_be_going
+from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.effects import NodeRequest, PublishEvent
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.membership.known_to_primary import names_to_resolve
 from ccf_operator.domain.membership.volume_user import with_volume_user
+from ccf_operator.domain.nodes.durability import may_be_in_page_cache
 from ccf_operator.domain.nodes.published_names import awaited_names
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import (
@@ -57,6 +60,7 @@ from ccf_operator.domain.observation import (
     ShareReport,
     SpecReferences,
     VolumeSnapshotView,
+    annotation_on,
 )
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.rollout.join_policy import join_policy_target
@@ -129,6 +133,7 @@ class Observer:
         self._cluster_domain, self._stage_image = cluster_domain, stage_image
         self._node_poller = NodePoller(ask, notify)
         self._stage_poller = StagePoller()
+        self.sync_poller = SyncPoller(notify)
         self._governance_poller = GovernancePoller(ask_governance, notify)
         self._join_policy_poller = GovernancePoller(reader.ask_join_policy, notify)
         self._name_resolver = NameResolver(notify)
@@ -210,6 +215,8 @@ class Observer:
             self._volume_snapshots(network, status),
             self._answers(network, pods, NetworkStatus() if is_deleting(raw) else status),
         )
+        node_pods = (pod for pod in pods.values() if pod.owner_uid == network.uid and pod.generation is not None)
+        periodic = is_periodic_by_default(status, [pod.durability for pod in node_pods])
         partial = Observation(
             now=self._clock(),
             namespace=network.namespace,
@@ -217,7 +224,7 @@ class Observer:
             uid=network.uid,
             generation=int(raw["metadata"].get("generation", 0)),
             deleting=is_deleting(raw),
-            spec=spec,
+            spec=spec.with_default_durability(periodic=periodic),
             requested_user=requested.pods.run_as_user,
             status=status,
             inputs=inputs.with_policy(policy),
@@ -235,6 +242,7 @@ class Observer:
             answers=answers,
             committed=committed,
             read=self._stage_poller.latest(_staging(network, pods)),
+            syncs=self.sync_poller.latest(_syncing(network, pods)),
             persistent_volumes=volumes,
             volume_snapshots=volume_snapshots,
             cluster_domain=self._cluster_domain,
@@ -291,7 +299,7 @@ class Observer:
         """Return the pods, their Kubernetes nodes, and whether the namespace is terminating."""
         pods = await self._pods(network, observation.status)
         machines, terminating = await asyncio.gather(
-            self._machines(pods, observation.status), self._is_namespace_terminating(observation, pods)
+            self._machines(pods, observation), self._is_namespace_terminating(observation, pods)
         )
         return pods, machines, terminating
 
@@ -418,9 +426,13 @@ class Observer:
         except Forbidden:
             return False
 
-    async def _machines(self, pods: Mapping[str, PodView], status: NetworkStatus) -> dict[str, MachineView] | None:
+    async def _machines(self, pods: Mapping[str, PodView], observation: Observation) -> dict[str, MachineView] | None:
+        status = observation.status
         wanted = {pod.machine for pod in pods.values() if pod.machine is not None}
-        wanted |= {record.machine.name for record in status.nodes if record.machine is not None and not record.ended}
+        unsettled = (record for record in status.nodes if not record.ended or may_be_in_page_cache(record))
+        wanted |= {record.machine.name for record in unsettled if record.machine is not None}
+        orphaned = (claim for name, claim in observation.claims.items() if status.volume(name) is None)
+        wanted |= {known.cached_on.name for it in orphaned if (known := annotation_on(it)) and known.cached_on}
         wanted |= {volume.machine for volume in status.volumes if volume.machine is not None}
         self._machines_used = frozenset(wanted)
         try:
@@ -492,6 +504,12 @@ def _staging(network: NetworkRef, pods: Mapping[str, PodView]) -> dict[str, str]
         for name, pod in pods.items()
         if pod.owner_uid == network.uid and pod.ip is not None and (pod.stage.running or pod.scanner.running)
     }
+
+
+def _syncing(network: NetworkRef, pods: Mapping[str, PodView]) -> dict[str, str]:
+    """Return the IP address of each pod in which CCF and a `sync` container are running, by pod name."""
+    running = (pod for pod in pods.values() if pod.ccf.running and pod.syncer is not None and pod.syncer.running)
+    return {pod.name: pod.ip for pod in running if pod.owner_uid == network.uid and pod.ip is not None}
 
 
 def _last_known_address(record: NodeRecord, pod: PodView) -> str | None:

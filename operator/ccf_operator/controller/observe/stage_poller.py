@@ -35,6 +35,11 @@ class AskStage(Protocol):
 
 async def ask(host: str, port: int) -> ReadProgress | None:
     """Query the progress of `stage` in the pod with this IP address (see `stage.progress`). Never raises."""
+    return _parse(await read_json(host, port))
+
+
+async def read_json(host: str, port: int) -> object:
+    """Return the JSON that `stage.progress` serves at this address, or None if there is none. Never raises."""
     with suppress(OSError, TimeoutError, ValueError, RecursionError):
         async with asyncio.timeout(ASK_SECONDS):
             reader, writer = await asyncio.open_connection(host, port)
@@ -45,12 +50,11 @@ async def ask(host: str, port: int) -> ReadProgress | None:
                     response += piece
             finally:
                 writer.close()
-        return _parse(response)
+        return json.loads(response.partition(b"\r\n\r\n")[2])
     return None
 
 
-def _parse(response: bytes) -> ReadProgress | None:
-    found = json.loads(response.partition(b"\r\n\r\n")[2])
+def _parse(found: object) -> ReadProgress | None:
     if not isinstance(found, dict):
         return None
     done, total, file = found.get("done"), found.get("total"), found.get("file")

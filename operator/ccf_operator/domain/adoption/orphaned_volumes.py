@@ -34,7 +34,7 @@ from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_seen
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
-from ccf_operator.domain.nodes.termination import prove_pod_termination
+from ccf_operator.domain.nodes.termination import has_run_on, prove_pod_termination
 from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import restore_digest
@@ -181,7 +181,7 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
         backups=backups or None,
         restore_digest=restore_digest(context.spec) if backups else None,
         possible_loss=_lost_later_services(context, key, max(it.recovery_count for it in of_service.values())),
-        disks_kept=sorted(node for node, name in node_volumes.items() if of_service[name].disk_kept),
+        disks_kept=sorted(node for node, name in node_volumes.items() if _has_all_writes(context, of_service[name])),
         write_risks={node: risk for node, name in node_volumes.items() if (risk := of_service[name].write_risk)}
         or None,
     )
@@ -199,6 +199,10 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     volumes = ", ".join(sorted(of_service))
     message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
     return adoption, join_sentences(message, *describe_backups(backups))
+
+
+def _has_all_writes(context: ReadOnlyContext, known: VolumeAnnotation) -> bool:
+    return known.disk_kept and (known.cached_on is None or has_run_on(known.cached_on, context.observation.machines))
 
 
 def annotated_first_key(service: str, annotated: Iterable[VolumeAnnotation]) -> str | None:

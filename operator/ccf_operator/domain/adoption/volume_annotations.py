@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
+from ccf_operator.api.node_status import Machine, NodeRecord, TerminationEvidence
 from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -19,6 +19,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_anno
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
+from ccf_operator.domain.nodes.durability import may_be_in_page_cache
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 
@@ -81,6 +82,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         recovery_count=service.recovery_count,
         node_id=writer.node_id if writer is not None else known.node_id if known is not None else None,
         disk_kept=_disk_kept(writer) if writer is not None else known is not None and known.disk_kept,
+        cached_on=_cached_on(writer) if writer is not None else known.cached_on if known is not None else None,
         write_risk=_write_risk(writer) if writer is not None else known.write_risk if known is not None else None,
         configuration=current if current is not None and current.service == service.public_key else None,
         versions=service.versions,
@@ -97,7 +99,12 @@ def _write_risk(record: NodeRecord) -> WriteRisk | None:
 
 def _disk_kept(record: NodeRecord) -> bool:
     ended = None if lacks_ledger(record) else record.ended
-    return ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED and ended.disk_kept
+    is_reported = ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED
+    return ended is not None and is_reported and (ended.disk_kept or bool(ended.durable))
+
+
+def _cached_on(record: NodeRecord) -> Machine | None:
+    return record.machine if may_be_in_page_cache(record) else None
 
 
 def _current_annotation(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:

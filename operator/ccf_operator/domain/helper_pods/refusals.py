@@ -1,4 +1,4 @@
-"""The refusals of a helper pod after which the operator, and `kubectl ccf check`, try other resources."""
+"""The refusals of a pod after which the operator, and `kubectl ccf check`, try another form of that pod."""
 
 from __future__ import annotations
 
@@ -12,3 +12,7 @@ MAY_CONCERN_RESOURCES = frozenset(
         ObstacleReason.POLICY_DENIED,
     }
 )
+"""After these refusals, a helper pod gets other resources."""
+
+MAY_CONCERN_SIDECAR = MAY_CONCERN_RESOURCES - {ObstacleReason.QUOTA_EXCEEDED}
+"""After these refusals, a node's pod is created without its `sync` container, which adds nothing to a quota."""

@@ -9,6 +9,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.durability import planned_durability
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
 from ccf_operator.domain.staging_pods import staging_for
@@ -37,6 +38,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         dns_suffix=spec.dns_suffix,
         awaits_dns=True if spec.dns_suffix is not None and command is Command.JOIN else None,
         own_vm=spec.is_confidential or None,
+        durability=planned_durability(spec.durability),
         closed_endpoints=endpoints_to_close(context.status),
         planned_at=context.now,
         staging=staging_for(spec),

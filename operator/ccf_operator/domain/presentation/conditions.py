@@ -32,6 +32,7 @@ from ccf_operator.domain.nodes.scrubbing import (
     spare_checks,
 )
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.presentation.durability_summary import DurabilityReason, summarize_durability
 from ccf_operator.domain.presentation.image_summary import oldest_version
 from ccf_operator.domain.presentation.message import (
     ConditionState,
@@ -89,6 +90,7 @@ class ConditionType(StrEnum):
     VERSION_OUTDATED = "VersionOutdated"
     FAILURE_TOLERANT = "FailureTolerant"
     SEV_SNP_REPORTED = "SevSnpReported"
+    DURABLE = "Durable"
     OPERATOR_MEMBER_USABLE = "OperatorMemberUsable"
 
 
@@ -213,6 +215,13 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         _code_list(*PlatformReason),
     ),
     ConditionMeaning(
+        ConditionType.DURABLE,
+        "Every committed transaction is on a majority of the disks, so a power failure loses nothing. This requires "
+        "the [durability](../concepts/durability.md) Synchronous. For `SlowDisk`, `Unsupported` and `SyncFailing`, see "
+        "the [runbook](../runbooks/ledger-not-synced.md). It does not affect `Ready`, kstatus or Argo CD health.",
+        _code_list(*DurabilityReason),
+    ),
+    ConditionMeaning(
         ConditionType.OPERATOR_MEMBER_USABLE,
         "The operator can submit proposals as `spec.governance.operatorMember`. Unknown means that it has not found "
         "out yet. Only networks with an operator member have this condition. The operator's other work does not "
@@ -242,6 +251,7 @@ def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> l
         ConditionType.VERSION_OUTDATED: summarize_version(oldest_version(context)),
         ConditionType.FAILURE_TOLERANT: summarize_placement(context),
         ConditionType.SEV_SNP_REPORTED: summarize_platform(context),
+        ConditionType.DURABLE: summarize_durability(context),
     }
     found = [_condition(context.observation, kind, before.get(kind), state) for kind, state in states.items()]
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))

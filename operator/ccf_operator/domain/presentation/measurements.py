@@ -35,6 +35,9 @@ METRICS: Mapping[str, str] = {
     "ccf_network_tolerated_volume_losses": "Number of additional Kubernetes nodes that can be lost with their volumes "
     "before a recovery requires approval. A negative value means that a recovery would already require approval. "
     "Absent with spec.confidential, where data loss can never be ruled out",
+    "ccf_network_durability": "Reason of the Durable condition, in the label reason. The value is 1",
+    "ccf_volume_sync_age_seconds": "Age of the last successful periodic sync of a node's ledger at the last reconcile. "
+    "An age above 10 seconds causes a reconcile",
     "ccf_network_survives_loss": "Whether a quorum remains after the loss of any one failure domain. The label domain "
     "is host or zone. Absent if unknown",
     "ccf_network_survival_expected": "Whether the spec requires the network to survive the loss of any one failure "
@@ -77,6 +80,11 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
             yield _state(
                 "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
             )
+        if condition.type == ConditionType.DURABLE:
+            yield _state("ccf_network_durability", 1, reason=condition.reason)
+    for record in status.live_nodes():
+        if (sync := context.observation.syncs.get(record.name)) is not None:
+            yield Sample("ccf_volume_sync_age_seconds", sync.age, {"persistentvolumeclaim": record.volume})
     asked = status.required_action.actor if status.required_action is not None else None
     yield from _states("ccf_network_required_action", "actor", Actor, asked)
     yield Sample("ccf_network_nodes_wanted", context.spec.nodes)

@@ -40,6 +40,7 @@ class Runbook(StrEnum):
     BACKUP_OVERDUE = "backup-overdue.md"
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
+    LEDGER_NOT_SYNCED = "ledger-not-synced.md"
     NETWORK_BLOCKED = "network-blocked.md"
     NODES_NOT_STARTING = "nodes-not-starting.md"
     NODES_UNREACHABLE = "nodes-unreachable.md"

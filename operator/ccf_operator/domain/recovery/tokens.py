@@ -41,7 +41,7 @@ def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment)
     that an approval given before or during an operator upgrade stays valid. Return None for a loss that the release
     could not show.
     """
-    if assessment.has_doubt(DiskDoubt.OWN_VM) or assessment.has_doubt(DiskDoubt.WRITES_MISSING):
+    if any(map(assessment.has_doubt, (DiskDoubt.OWN_VM, DiskDoubt.WRITES_MISSING, DiskDoubt.SINGLE_NODE))):
         return None
     best = best_candidate(attempt)
     what = [best.volume, str(best.tx_id)] if best is not None else []

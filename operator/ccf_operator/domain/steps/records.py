@@ -9,6 +9,7 @@ from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
+from ccf_operator.domain.nodes.durability import updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.volume_use import updated_room
@@ -66,7 +67,9 @@ def update_records(draft: Draft) -> None:
     for record, node_id in unreached_ids(draft):
         record.node_id = node_id
     for record in status.nodes:
+        record.durability = updated_durability(record, draft.pod(record), draft.observation.syncs.get(record.name))
         node_records.update_state(draft, record)
+        record.ended = with_disk_evidence(draft, record)
 
 
 def update_claims(draft: Draft) -> None:

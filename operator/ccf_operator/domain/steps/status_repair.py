@@ -29,6 +29,7 @@ from ccf_operator.domain.steps import attempt_lifecycle, corrections
 def repair_status(draft: Draft) -> None:
     """Correct edits, detect an outdated status, and rebuild it from the running nodes if that is possible."""
     status = draft.status
+    status.periodic_by_default = draft.spec.periodic_by_default or None
     if is_without_service_and_nodes(status):
         reset_status(draft, "The status contains no service and no node.")
     corrections.forget_empty_network(draft)

@@ -17,6 +17,8 @@ from ccf_operator.api.node_status import TerminationEvidence
 from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, deciding_minority
@@ -185,15 +187,40 @@ def _adopted_risk(status: NetworkStatus, node_id: str) -> WriteRisk | None:
 
 def why_writes_may_be_lost(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
     """Return why a node's last writes may be missing from its volume, or None if they are known to be there."""
-    if (doubt := doubt_despite_trusted_disks(status, node_id)) is not None:
-        return doubt
-    if recovery_spec.trust_machine_disks:
-        return None
+    doubt = doubt_despite_trusted_disks(status, node_id)
+    if doubt is None and not recovery_spec.trust_machine_disks:
+        doubt = _doubt_about_page_cache(status, node_id)
+    return doubt or (DiskDoubt.SINGLE_NODE if may_commit_before_writing(status, node_id) else None)
+
+
+def may_commit_before_writing(status: NetworkStatus, node_id: str) -> bool:
+    """Return whether a node may have reported a commit that it never wrote, because it needed no other node.
+
+    CCF writes in order. If the node's ledger ends with a larger configuration, all such commits were written before it.
+    """
+    attempt, known = status.attempt, status.configuration
+    if attempt is None:
+        is_alone = known is not None and [node_id] in (known.nodes, *known.pending)
+    else:
+        own = (survey for it, survey in sound_surveys(attempt) if it.volume == attempt.node_volumes.get(node_id))
+        has_grown = any(len(nodes) > 1 for survey in own for nodes in survey.configurations[-1:])
+        is_alone = not has_grown and any(nodes == {node_id} for _, nodes in configurations_to_cover(attempt))
+    if not is_alone:
+        return False
+    record, written = status.by_node_id(node_id), status.service.versions
+    reported = record.ccf_version or record.image_version if record is not None else None
+    version = version_or_none(reported or (written.newest if written is not None else None))
+    return version is None or supports(version, Capability.REPLIES_BEFORE_WRITES)
+
+
+def _doubt_about_page_cache(status: NetworkStatus, node_id: str) -> DiskDoubt | None:
     if status.adopted is not None and node_id in status.adopted.disks_kept:
         return None
     record = status.by_node_id(node_id)
     if record is None or record.ended is None:
         return DiskDoubt.END_NOT_SEEN
+    if record.ended.durable:
+        return None
     match record.ended.evidence:
         case TerminationEvidence.CONTAINER_TERMINATED:
             return None if record.ended.disk_kept else DiskDoubt.MACHINE_RESTARTED
@@ -211,7 +238,7 @@ def assess_ledgers(
     """Return the possible data loss that the candidates' results show.
 
     `doubt_about` takes a CCF node ID and returns why that node's last writes may be missing from its volume, or None.
-    Writes can be missing because CCF never syncs its ledger (CCF facts §0.20). `unproven_service` is the key of a
+    Writes can be missing because CCF does not sync its open chunk (CCF facts §0.20). `unproven_service` is the key of a
     failed attempt's service that may have been opened.
     """
     ranking, best = recovered_candidates(attempt.candidates), best_candidate(attempt)

@@ -41,6 +41,8 @@ class DiskDoubt(StrEnum):
     """The pod had its own VM. Its write cache is lost on every termination, whatever happens to the Kubernetes node."""
     WRITES_MISSING = "WritesMissing"
     """The write check found that the node's writes did not reach its volume."""
+    SINGLE_NODE = "SingleNode"
+    """The node was alone in its configuration, and its CCF version then reports a commit before it writes it."""
 
 
 class ConfigurationOrigin(StrEnum):

@@ -31,10 +31,11 @@ _DOUBTS: Mapping[DiskDoubt, str] = {
     DiskDoubt.OUT_OF_SERVICE: "the Kubernetes node was marked out of service",
     DiskDoubt.MACHINE_DELETED: "the Kubernetes node was deleted",
     DiskDoubt.MACHINE_RESTARTED: (
-        "the Kubernetes node was not seen running with the same boot ID after the process exited"
+        "the Kubernetes node was not seen running with the same boot ID until the ledger was read"
     ),
     DiskDoubt.OWN_VM: "the pod had its own VM, which loses cached writes whenever it stops",
     DiskDoubt.WRITES_MISSING: "the pod's runtime did not write to the volume",
+    DiskDoubt.SINGLE_NODE: "a single node of this CCF version can report a commit before it writes it",
 }
 
 

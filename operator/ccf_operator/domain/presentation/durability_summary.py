@@ -1,0 +1,97 @@
+"""Builds the Durable condition, which reports whether committed transactions survive a power failure."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+from ccf_operator.api.durability import Durability, SyncState
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation.message import ConditionState
+from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
+from ccf_operator.model.durations import milliseconds
+
+WRITES_PER_ELECTION_TIMEOUT = 200
+"""A disk is too slow if a burst of this many transactions can delay a heartbeat until an election starts."""
+
+_ADVICE = "To survive a power failure without approval, set spec.storage.durability to Synchronous."
+
+
+class DurabilityReason(StrEnum):
+    """Reasons of the Durable condition."""
+
+    SYNCHRONOUS = "Synchronous"
+    SLOW_DISK = "SlowDisk"
+    PERIODIC = "Periodic"
+    NOT_SYNCED = "NotSynced"
+    UNSUPPORTED = "Unsupported"
+    SYNC_FAILING = "SyncFailing"
+    SINGLE_NODE = "SingleNode"
+    ROLLOUT_PENDING = "RolloutPending"
+    NOT_REPORTED = "NotReported"
+
+
+DURABILITY_PROBLEMS = frozenset(
+    {
+        DurabilityReason.SLOW_DISK,
+        DurabilityReason.UNSUPPORTED,
+        DurabilityReason.SYNC_FAILING,
+        DurabilityReason.SINGLE_NODE,
+    }
+)
+"""The reasons that mean that the durability in the spec does not work as intended."""
+
+
+def summarize_durability(context: ReadOnlyContext) -> ConditionState:
+    """Return the Durable condition. It is True only if synchronous writes were verified for every joined node."""
+    spec, nodes = context.spec, context.status.joined_nodes()
+    if not nodes:
+        return ConditionState(None, DurabilityReason.NOT_REPORTED)
+    for record in nodes:
+        if (known := record.durability) is not None and known.state is SyncState.FAILED:
+            if known.mode is Durability.PERIODIC:
+                problem = f"The ledger of node {record.name} is not being synced. {known.message}"
+                return ConditionState(False, DurabilityReason.SYNC_FAILING, problem)
+            problem = f"Node {record.name} does not write its ledger synchronously. {known.message}"
+            return ConditionState(False, DurabilityReason.UNSUPPORTED, problem)
+    if earlier := [record for record in nodes if _mode(record) is not spec.durability]:
+        message = (
+            f"Node {earlier[0].name} has the durability {_mode(earlier[0])}. It must be replaced before "
+            f"{spec.durability} takes effect."
+        )
+        return ConditionState(False, DurabilityReason.ROLLOUT_PENDING, message)
+    if spec.durability is Durability.SYNCHRONOUS:
+        return _synchronous(context, nodes)
+    advice = "" if spec.is_confidential else f" {_ADVICE}"
+    if spec.durability is Durability.NONE:
+        message = f"Nothing syncs the ledger, so a power failure can lose about 30 seconds of commits.{advice}"
+        return ConditionState(False, DurabilityReason.NOT_SYNCED, message)
+    unmonitored = " The operator cannot monitor the sync in a confidential pod." if spec.is_confidential else ""
+    message = f"The ledger is synced about every 100 ms, so a power failure can lose the last commits.{unmonitored}"
+    return ConditionState(False, DurabilityReason.PERIODIC, message + advice)
+
+
+def _mode(record: NodeRecord) -> Durability:
+    return record.durability.mode if record.durability is not None else Durability.NONE
+
+
+def _synchronous(context: ReadOnlyContext, nodes: list[NodeRecord]) -> ConditionState:
+    latencies = {
+        record.name: known.latency_ms
+        for record in nodes
+        if (known := record.durability) is not None and known.latency_ms is not None
+    }
+    if len(latencies) < len(nodes):
+        return ConditionState(None, DurabilityReason.NOT_REPORTED)
+    if any(may_commit_before_writing(context.status, record.node_id or "") for record in nodes):
+        message = "In this CCF version, a single node can report a commit before it writes it. Run at least two nodes."
+        return ConditionState(False, DurabilityReason.SINGLE_NODE, message)
+    durable = "Every committed transaction is on a majority of the disks."
+    slowest, timeout = max(latencies, key=latencies.__getitem__), milliseconds(context.spec.consensus.election_timeout)
+    if latencies[slowest] * WRITES_PER_ELECTION_TIMEOUT <= timeout:
+        return ConditionState(True, DurabilityReason.SYNCHRONOUS, durable)
+    warning = (
+        f"One write takes {latencies[slowest]} ms on node {slowest}, so a burst of transactions can exceed the "
+        f"election timeout of {timeout} ms. Use faster storage, or increase spec.consensus.electionTimeout."
+    )
+    return ConditionState(True, DurabilityReason.SLOW_DISK, f"{durable} {warning}")

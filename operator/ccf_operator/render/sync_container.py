@@ -1,0 +1,41 @@
+"""Adds the sidecar container that syncs the ledger to a node's pod, for `spec.storage.durability: Periodic`.
+
+The sidecar's resources are taken from those of the CCF container. The pod therefore has the same total and the same QoS
+class as without the sidecar, and fits the same quotas and Kubernetes nodes.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ccf_operator.api.durability import Durability
+from ccf_operator.contract import layout
+from ccf_operator.model import names
+from ccf_operator.render.helper_resources import LimitRanges, shared_with_sidecar
+from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.pod import confined
+
+
+def needs_sync_container(order: NodeOrder) -> bool:
+    """Return whether a node's pod gets the sidecar. An attested pod must not contain the operator's code."""
+    return order.spec.durability is Durability.PERIODIC and not order.spec.is_confidential
+
+
+def with_sync_container(pod: dict[str, Any], order: NodeOrder, limit_ranges: LimitRanges = ()) -> dict[str, Any]:
+    """Return a node's pod with the sidecar, which starts after `stage` has created the generation."""
+    body = pod["spec"]
+    [ccf] = body["containers"]
+    remaining, own = shared_with_sidecar(ccf["resources"], limit_ranges)
+    sidecar = {
+        "name": layout.SYNC,
+        "image": order.platform.stage_image,
+        "restartPolicy": "Always",
+        "command": ["python", "-m", "ccf_operator.stage.periodic_sync"],
+        "args": [layout.ancestor_ledger(order.record.generation), f":{names.STAGE_PORT}"],
+        "resources": own,
+        "securityContext": confined(),
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+        "volumeMounts": [{"name": "ledger", "mountPath": layout.VOLUME, "readOnly": True}],
+    }
+    containers = {"initContainers": [*body["initContainers"], sidecar], "containers": [{**ccf, "resources": remaining}]}
+    return {**pod, "spec": {**body, **containers}}

@@ -15,6 +15,7 @@ from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.output import Commands, Fitted, redraw
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
+from ccf_operator.domain.membership.ownership import describe_foreign_nodes
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe
@@ -291,6 +292,12 @@ def test_candidates_show_txids_and_the_winner() -> None:
 def test_history_shows_the_result_and_duration() -> None:
     text = shown(observe(phases.recovered()))
     assert re.search(r"1\s+Succeeded\s+2\.\d+\s+\d+", text)
+
+
+def test_a_foreign_node_is_shown_when_the_status_message_is_about_something_else() -> None:
+    observed, about_foreign = observe(phases.degraded()), describe_foreign_nodes({"ab" * 32: "manual.example"})
+    observed.network.status.quorum.message += f" {about_foreign}"
+    assert shorten(about_foreign) in " ".join(shown(observed).split())
 
 
 def test_a_foreign_pod_is_highlighted(wording) -> None:

@@ -119,8 +119,8 @@ def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> Service
         if consensus is None or answers.node_id is None or consensus.primary_id != answers.node_id:
             continue
         foreign = _foreign_followers(observation, consensus, answered.values())
-        acknowledged = dict.fromkeys(foreign, (consensus.primary_id, consensus.view))
-        if agreed_primary([config.nodes for config in consensus.configs], acknowledged | opinions) == answers.node_id:
+        all_opinions = {**dict.fromkeys(foreign, opinions[answers.node_id]), **opinions}
+        if agreed_primary([config.nodes for config in consensus.configs], all_opinions) == answers.node_id:
             return ServiceView(key, answered, name, consensus.configs, foreign)
     return ServiceView(key, answered, None)
 

@@ -15,7 +15,7 @@ from ccf_operator.cli.formatting import shorten
 from ccf_operator.cli.output import Commands, Fitted, redraw
 from ccf_operator.cli.screen import screen
 from ccf_operator.cli.terminal import plain
-from ccf_operator.domain.membership.ownership import describe_foreign_nodes
+from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
 from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe

@@ -1623,7 +1623,7 @@ MUTATIONS = (
     Mutation(
         32,
         "every node without a record counts as the network's own",
-        "domain.membership.ownership.is_own_node",
+        "domain.nodes.ownership.is_own_node",
         _yes,
         UnitTest(
             "simulation.test_foreign_nodes", "test_the_operator_member_withdraws_its_proposal_to_remove_a_foreign_node"

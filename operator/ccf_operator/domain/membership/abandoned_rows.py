@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.domain.membership.ownership import is_own_node
+from ccf_operator.domain.nodes.ownership import is_own_node
 
 ROWS_WORTH_A_VOTE = 5
 """Members are asked to remove rows only in batches, because a few rows do no harm."""

@@ -21,10 +21,10 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.ledger_history import copying_joiners
-from ccf_operator.domain.membership.ownership import UnrecordedNodes
 from ccf_operator.domain.membership.reconfiguration import Membership, Replacement, joiners_in_turn
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
+from ccf_operator.domain.nodes.ownership import UnrecordedNodes
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order

@@ -19,7 +19,7 @@ from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceSta
 from ccf_operator.ccf.versions.ledger_versions import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.ownership import UnrecordedNodes, classify_unrecorded
+from ccf_operator.domain.nodes.ownership import UnrecordedNodes, classify_unrecorded
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, Testimony, agreed_primary, majority

@@ -11,7 +11,7 @@ from ccf_operator.api.service_status import Participation, QuorumEvidence, Quoru
 from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.ownership import describe_foreign_nodes
+from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
 from ccf_operator.domain.nodes.termination import describe_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.nodes.unresponsive import (

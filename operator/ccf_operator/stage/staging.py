@@ -75,11 +75,11 @@ def stage(
             report = _recover(volume, plan, directory, say, reading)
         else:
             report = _start_or_join(volume, plan, directory, say, reading, receive)
-        return (
-            _sync_inherited_files(volume, plan, replace(report, sync=sync))
-            if report.outcome is Outcome.STAGED
-            else report
-        )
+        if report.outcome is Outcome.STAGED:
+            report = _sync_inherited_files(volume, plan, replace(report, sync=sync))
+        if report.survey is not None:
+            create_file(directory / generations.SURVEY, json.dumps(report.to_json(), indent=1).encode())
+        return report
     except Outdated as outdated:
         return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))
     except Claimed as claimed:
@@ -154,9 +154,7 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     require_writable(directory)
     require_no_active_writers(volume, plan, first)
     room = measure_room(volume, lineage)
-    report = Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)
-    create_file(directory / generations.SURVEY, json.dumps(report.to_json(), indent=1).encode())
-    return report
+    return Report(Outcome.STAGED, plan.generation, survey=found, copied=tuple(copied), snapshot=snapshot, room=room)
 
 
 def _link_history_and_snapshot(

@@ -46,6 +46,7 @@ def test_all_are_there_with_the_generation_they_are_about() -> None:
         "VersionOutdated",
         "FailureTolerant",
         "SevSnpReported",
+        "Durable",
     }
     assert {c.observed_generation for c in found.values()} == {1}
     assert all(c.reason for c in found.values())

@@ -29,6 +29,7 @@ from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.model.txid import TxID
 
 EARLY, LATE = TxID(2, 10), TxID(2, 20)
+RELEASED_DOUBTS = ("EndNotSeen", "MachineDeleted", "MachineRestarted", "OutOfService")
 EVERY_FINDING = LossAssessment(
     (
         NothingRecovered(),
@@ -40,7 +41,7 @@ EVERY_FINDING = LossAssessment(
             9,
             5,
             8,
-            tuple((it, 2) for it in sorted(DiskDoubt) if it not in (DiskDoubt.OWN_VM, DiskDoubt.WRITES_MISSING)),
+            tuple((DiskDoubt(it), 2) for it in RELEASED_DOUBTS),
         ),
         ConfigurationUnknown(),
         ConfigurationsNotReported("bank-1"),

@@ -1,6 +1,6 @@
-"""`python -m simulator`: a node process that can be told to end from its first moment on, as CCF can.
+"""`python -m simulator` runs a node process. Like CCF, it responds to termination signals from the start.
 
-As process 1 of a container it would not hear of a signal that it has no handler for, and loading takes a while.
+Process 1 of a container ignores signals that have no handler. The imports are slow, so the handlers come first.
 """
 
 import os

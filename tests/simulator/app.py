@@ -1,4 +1,4 @@
-"""The `/app` frontend: endpoints of the JavaScript application that members installed (set_js_app)."""
+"""The `/app` frontend, which serves the JavaScript application that members installed with set_js_app."""
 
 from __future__ import annotations
 
@@ -21,8 +21,11 @@ class _Found:
 
 
 def is_write(tx: Tx, request: Request) -> bool:
-    """True if the request is for the primary: its endpoint's `forwarding_required` is "always", or it is "sometimes"
-    and the mode "readwrite". False for an unknown path (any node answers 404)."""
+    """Return whether the primary must handle the request.
+
+    It must if the endpoint's `forwarding_required` is "always", or is "sometimes" with the mode "readwrite". Any node
+    can answer an unknown path with 404.
+    """
     try:
         properties = _find(tx, request).properties
     except GovError:
@@ -33,9 +36,10 @@ def is_write(tx: Tx, request: Request) -> bool:
 
 
 def handle(tx: Tx, request: Request, hooks: NodeHooks) -> Response:
-    """Answer one request under /app/ with the installed bundle; 404 ResourceNotFound without a matching endpoint.
+    """Answer a request under /app/ with the installed bundle, or with 404 ResourceNotFound if no endpoint matches.
 
-    Writes of `tx` are to be applied if `response.keep_writes`. FrontendNotOpen is the caller's business."""
+    The caller applies the writes of `tx` if `response.keep_writes` is set. The caller also handles FrontendNotOpen.
+    """
     try:
         found = _find(tx, request)
         return _run(tx, request, found, hooks)

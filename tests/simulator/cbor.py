@@ -1,4 +1,4 @@
-"""CBOR, as far as COSE messages and receipts need it: definite lengths, no floats."""
+"""The subset of CBOR that COSE messages and receipts need: definite lengths and no floats."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Any
 
 
 class Malformed(ValueError):
-    """The bytes are no such CBOR."""
+    """The bytes are not valid in this subset of CBOR."""
 
 
 class Tagged(tuple[int, Any]):
@@ -45,7 +45,7 @@ def _head(major: int, argument: int) -> bytes:
 
 
 def decode(raw: bytes) -> Any:
-    """One item and nothing after it. Raises Malformed."""
+    """Decode exactly one item. Raise Malformed if it is invalid or is followed by more bytes."""
     value, end = _item(raw, 0)
     if end != len(raw):
         raise Malformed("trailing bytes")
@@ -53,7 +53,7 @@ def decode(raw: bytes) -> Any:
 
 
 def _item(raw: bytes, at: int, depth: int = 0) -> tuple[Any, int]:
-    """One CBOR item (definite lengths, no floats) at `at`, and where the next begins."""
+    """Decode the item at offset `at`. Return it and the offset of the next item."""
     if at >= len(raw) or depth > 16:
         raise Malformed("truncated, or too deep")
     major, short = raw[at] >> 5, raw[at] & 31

@@ -89,7 +89,7 @@ def _arguments(build: Build) -> argparse.Namespace:
 
 
 def _read(path: Path, patience: float, build: Build) -> Config:
-    """The configuration; tried again until the file is there and parses, for `patience` seconds. Raises ConfigError."""
+    """Read the configuration, retrying for `patience` seconds until the file exists and parses. Raises ConfigError."""
     deadline = time.monotonic() + patience
     while True:
         try:
@@ -106,7 +106,7 @@ def _read(path: Path, patience: float, build: Build) -> Config:
 
 
 def _use_working_directory() -> None:
-    """Write what CCF writes beside whatever the configuration names (CCF facts §3). Raises NodeExit."""
+    """Write the files that CCF always puts in its working directory (CCF facts §3). Raises NodeExit."""
     try:
         Path(".index").mkdir(exist_ok=True)
         Path(f"ccf_virtual_attestation.{os.getpid()}.measurement").write_text(quote.MEASUREMENT)
@@ -128,7 +128,7 @@ async def _run(config: Config) -> NodeExit:
             stop()
             return
         node.give_stop_notice()
-        # a second SIGTERM meets the default action, which process 1 of a container ignores
+        # A second SIGTERM gets the default action, which process 1 of a container ignores.
         loop.remove_signal_handler(signal.SIGTERM)
 
     loop.add_signal_handler(signal.SIGTERM, terminate)
@@ -153,7 +153,7 @@ def report_exit(reason: NodeExit, build: Build) -> None:
 
 
 def _leave(reason: NodeExit, build: Build) -> None:
-    """End the process without looking back, as CCF does."""
+    """Exit the process immediately without any cleanup, as CCF does."""
     if reason.code == 0:
         sys.stdout.flush()
         os._exit(0)

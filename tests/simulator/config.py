@@ -1,4 +1,4 @@
-"""A node's configuration file: what CCF accepts, and what it refuses (CCF facts §3)."""
+"""Parses a node's configuration file, and rejects what CCF rejects (CCF facts §3)."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from simulator.versions import Behaviour, Build
 
 
 class ConfigError(Exception):
-    """CCF would end with an uncaught exception: abort, exit 134."""
+    """An error that CCF does not catch, so it aborts with exit code 134."""
 
 
 class BadThreshold(Exception):
-    """`recovery_threshold` cannot be met by the initial members: exit 105."""
+    """The initial members cannot meet `recovery_threshold`. CCF exits with code 105."""
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,7 @@ class Interface:
     bind: Address
     published: str
     authority: Literal["Node", "Service", "Unsecured"]
-    raw: Mapping[str, Any]  # as written in the file: what nodes publish about themselves
+    raw: Mapping[str, Any]  # The entry as written in the file. The node publishes it to other nodes.
     accepted_endpoints: tuple[str, ...] | None
     redirects_to_primary: bool
     max_body: int
@@ -74,7 +74,7 @@ class StartCommand:
 
 @dataclass(frozen=True)
 class SnapshotFetch:
-    """How to fetch a snapshot of another node."""
+    """Settings for fetching a snapshot from another node."""
 
     attempts: int
     interval: float
@@ -89,7 +89,7 @@ class IdentityHistoryFetch:
 
 @dataclass(frozen=True)
 class BackupFetch(SnapshotFetch):
-    """As a backup, whenever there is a new one, from the primary's interface of this name."""
+    """Settings with which a backup node fetches each new snapshot from the primary's `interface`."""
 
     interface: str
 
@@ -125,7 +125,7 @@ class Config:
     command: StartCommand | JoinCommand | RecoverCommand
     service_certificate_file: Path
     build: Build = field(default_factory=Build)
-    """Of the executable that reads the file."""
+    """The build of the executable that reads the file."""
     node_certificate: NodeCertificate = field(default_factory=NodeCertificate)
     ledger_directory: Path = Path("ledger")
     read_only_ledgers: tuple[Path, ...] = ()
@@ -134,7 +134,7 @@ class Config:
     snapshot_tx_count: int = 10_000
     snapshot_min_tx_count: int = 2
     snapshot_interval: float = 0.0
-    """Seconds; 0 for never."""
+    """The interval in seconds. 0 disables time-based snapshots."""
     backup_fetch: BackupFetch | None = None
     read_only_snapshots: Path | None = None
     message_timeout: float = 0.1
@@ -153,19 +153,19 @@ class Config:
     ignore_first_sigterm: bool = False
     identity_history_fetch: IdentityHistoryFetch = IdentityHistoryFetch()
     pending_node_timeout: float = 0.0
-    """Seconds; 0 for none."""
+    """The timeout in seconds. 0 disables it."""
     idle_connection_timeout: float | None = 60.0
     client_connection_timeout: float = 2.0
     log_format: Literal["Text", "Json"] = "Text"
 
     @property
     def file_mode(self) -> int:
-        """Of the files that a node makes."""
+        """The permission bits of the files that the node creates."""
         return files.OWNER if self.build.has(Behaviour.FILES_FOR_THE_OWNER_ALONE) else files.ANYBODY
 
 
 def parse(text: str, base: Path = Path(), build: Build | None = None) -> Config:
-    """Parse a configuration file's text for an executable; relative paths are taken from `base`. Raises ConfigError."""
+    """Parse a configuration file as `build` would, resolving relative paths against `base`. Raises ConfigError."""
     build = build or Build()
     try:
         raw = json.loads(text)

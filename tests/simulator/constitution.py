@@ -17,12 +17,12 @@ _PARAMETERS = {"validate": (1, 1), "resolve": (3, 4), "apply": (2, 2)}
 
 
 def validate(tx: Tx, source: str, proposal: str, log: Callable[[str], None]) -> Any:
-    """What the constitution's `validate(proposal)` returned. Raises ScriptError."""
+    """Return the result of the constitution's `validate(proposal)`. Raises ScriptError."""
     return _read_only(tx, source, log).call("validate", proposal)
 
 
 def vote(tx: Tx, ballot: str, proposal: str, proposer: str, log: Callable[[str], None]) -> bool:
-    """A ballot's vote: exactly `true` is yes. Raises ScriptError."""
+    """Evaluate a ballot. Only the exact value `true` counts as a vote in favor. Raises ScriptError."""
     script = Script(tx, Access.GOVERNANCE_READ, log)
     script.load(ballot)
     return script.call("vote", proposal, proposer) is True
@@ -37,7 +37,7 @@ def resolve(
     proposal_id: str,
     log: Callable[[str], None],
 ) -> str:
-    """The proposal's state by `resolve`, as the constitution words it ("" if it is no string). Raises ScriptError."""
+    """Return the proposal state from the constitution's `resolve`, or "" if it is not a string. Raises ScriptError."""
     ballots = [{"member_id": member, "vote": votes[member]} for member in sorted(votes)]
     state = _read_only(tx, source, log).call("resolve", proposal, proposer, ballots, proposal_id)
     return state if isinstance(state, str) else ""
@@ -92,7 +92,7 @@ def _read_only(tx: Tx, source: str, log: Callable[[str], None]) -> Script:
 
 
 def _check_constitution(tx: Tx, source: object, log: Callable[[str], None]) -> bool:
-    """ccf.gov.validateConstitution: true, or TypeError with what is wrong."""
+    """Implement ccf.gov.validateConstitution: return True, or raise a TypeError that describes the problem."""
     if not isinstance(source, str) or not source:
         raise TypeError("constitution is not a string" if not isinstance(source, str) else "constitution is empty")
     script = Script(tx, Access.GOVERNANCE_READ, log)

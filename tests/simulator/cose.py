@@ -1,4 +1,4 @@
-"""COSE_Sign1 messages of members: decoding and verification (CCF facts §6.1)."""
+"""Decodes and verifies the COSE_Sign1 messages that members send (CCF facts §6.1)."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ HASHES: Mapping[int, hashes.HashAlgorithm] = {-7: hashes.SHA256(), -35: hashes.S
 
 
 class Malformed(ValueError):
-    """Not a COSE_Sign1 message as governance wants it; the text is CCF's."""
+    """The bytes are not a valid COSE_Sign1 governance message. The error text matches CCF's."""
 
 
 @dataclass(frozen=True)
 class Message:
     protected: bytes
-    """As sent: what the signature covers."""
+    """The protected header exactly as sent, which the signature covers."""
     algorithm: int
     kid: str
     type: str | None
@@ -88,7 +88,7 @@ def decode(raw: bytes) -> Message:
 
 
 def verified(message: Message, certificate: str) -> bool:
-    """True if the signature is that of the certificate's key. The certificate's validity period does not matter."""
+    """Return whether the certificate's key signed the message. The certificate's validity period is ignored."""
     key = x509.load_pem_x509_certificate(certificate.encode()).public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey):
         return False
@@ -98,7 +98,7 @@ def verified(message: Message, certificate: str) -> bool:
 def is_signed(
     protected: bytes, payload: bytes, signature: bytes, key: ec.EllipticCurvePublicKey, digest: hashes.HashAlgorithm
 ) -> bool:
-    """Whether a key has signed a protected header (as sent) with its payload."""
+    """Return whether `key` signed the protected header, exactly as sent, together with the payload."""
     half = (key.curve.key_size + 7) // 8
     if len(signature) != 2 * half:
         return False

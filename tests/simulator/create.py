@@ -1,4 +1,4 @@
-"""The first transaction of a service, new or recovered (CCF facts §2, §8.2)."""
+"""Writes the first transaction of a new or recovered service (CCF facts §2, §8.2)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from simulator.nodes_table import Applicant
 
 
 def read_members(command: StartCommand) -> list[NewMember]:
-    """The initial members from their files. Raises ConfigError if a file is missing."""
+    """Read the initial members from their files. Raise ConfigError if a file is missing."""
     return [
         NewMember(
             _read(files.certificate),
@@ -37,7 +37,7 @@ def read_members(command: StartCommand) -> list[NewMember]:
 
 
 def service_configuration(command: StartCommand, members: list[NewMember]) -> dict[str, Any]:
-    """The service's configuration row. Raises BadThreshold (exit 105; CCF facts §6.6)."""
+    """Build the service's configuration row. Raises BadThreshold (exit code 105; CCF facts §6.6)."""
     configuration = {"maximum_node_certificate_validity_days": 365, **command.service_configuration}
     roles = [one.recovery_role or "Participant" for one in members if one.encryption_public_key is not None]
     participants, owners = roles.count("Participant"), roles.count("Owner")
@@ -92,9 +92,9 @@ def write_recovery(
     txid: TxID,
     leave_out: Callable[[Tx], None],
 ) -> None:
-    """Continue the ledger as a new service; the one before it is taken from the recovered tables.
+    """Continue the ledger as a new service. The previous service is read from the recovered tables.
 
-    `leave_out` takes its nodes out of them.
+    `leave_out` takes the previous service's nodes out of those tables.
     """
     previous = read_json(tx, SERVICE_INFO)
     if previous is None:

@@ -1,10 +1,10 @@
-"""How a node process ends (CCF facts §10)."""
+"""The exit codes and final output of a node process (CCF facts §10)."""
 
 from __future__ import annotations
 
 ABORT = 134
 ABORT_OF_PROCESS_1 = 139
-"""Its own SIGABRT does not reach it, and the C library goes on to a segmentation fault."""
+"""Process 1 does not receive its own SIGABRT, so the C library continues into a segmentation fault."""
 PID_FILE_EXISTS = 103
 BAD_START = 105
 CREATION_FAILED = 1
@@ -13,7 +13,7 @@ NO_SERVICE_CERTIFICATE = 255
 
 
 class NodeExit(Exception):
-    """The node ends with `code`; `reason` goes to the log, and `stderr` is the last that it prints."""
+    """The node exits with `code`. It logs `reason`, and `stderr` is its last output."""
 
     def __init__(self, code: int, reason: str, stderr: str | None = None) -> None:
         super().__init__(reason)
@@ -43,14 +43,17 @@ def _logged(level: str, place: str, text: str) -> str:
 
 
 def fatal_error(reason: str) -> NodeExit:
-    """The abort of a node that asks its host for it: the exception that ends it says nothing."""
+    """Return the abort that a node requests from its host. The uncaught exception does not include the reason."""
     return FatalError(
         ABORT, reason, f"{reason}\n{_thrown('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}"
     )
 
 
 def disk_full(message: str) -> NodeExit:
-    """The abort of a host that cannot write as it processes this message: no word of space (CCF facts §14.6)."""
+    """Return the abort after a failed write while processing `message`.
+
+    The output does not mention disk space (CCF facts §14.6).
+    """
     return NodeExit(ABORT, "the host has aborted", _thrown(f"{message}:0", 0))
 
 

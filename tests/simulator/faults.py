@@ -1,12 +1,12 @@
-"""Faults that tests ask for through the environment, never through CCF's surface.
+"""Faults that tests inject through environment variables, never through CCF's own interfaces.
 
-CCF_SIM_REPLAY_MS      milliseconds per entry read in the public replay of Recover
-CCF_SIM_PRIVATE_MS     milliseconds per entry read in private recovery
-CCF_SIM_CRASH_AT       name of a phase at which the process kills itself with SIGKILL
-CCF_SIM_HANG_AT        name of a phase at which the whole process stops answering
+CCF_SIM_REPLAY_MS      delay in milliseconds for each entry in the public replay of Recover
+CCF_SIM_PRIVATE_MS     delay in milliseconds for each entry in private recovery
+CCF_SIM_CRASH_AT       the phase at which the process kills itself with SIGKILL
+CCF_SIM_HANG_AT        the phase at which the whole process stops responding
 
-Phases: "listening", "replaying" (after the first batch), "recovered" (public ledger read, nothing written yet),
-"created", "joined", "private" (private recovery begins), "opening" (before the service is opened again).
+The phases are "listening", "replaying" (after the first batch), "recovered" (the public ledger is read and nothing is
+written yet), "created", "joined", "private" (private recovery begins) and "opening" (before the service reopens).
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ class Faults:
         )
 
     def reach(self, phase: str) -> None:
-        """Come to a phase: perhaps to stay there."""
+        """Crash or hang if a fault is configured for `phase`."""
         if phase == self.crash_at:
             os.kill(os.getpid(), signal.SIGKILL)
-            os._exit(137)  # as process 1 of a container, where SIGKILL from inside is ignored
+            os._exit(137)  # Process 1 of a container ignores a SIGKILL from inside the container.
         while phase == self.hang_at:
             time.sleep(3600)

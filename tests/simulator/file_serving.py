@@ -1,4 +1,4 @@
-"""Snapshots and chunks of the ledger over HTTP, for who may have them (CCF facts §1.1, §14.3)."""
+"""Serves snapshots and ledger chunks over HTTP, on interfaces that enable the feature (CCF facts §1.1, §14.3)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from simulator.versions import Behaviour
 
 
 def newest_snapshot(call: Call) -> Response:
-    """Where the newest snapshot is."""
+    """Redirect to the newest snapshot."""
     _require_feature(call, "SnapshotRead")
     if call.node.consensus is None:
         raise Refused(500, "InternalError", "Primary unknown")
@@ -31,7 +31,7 @@ def newest_snapshot(call: Call) -> Response:
 
 
 def snapshot(call: Call) -> Response:
-    """The bytes of a snapshot, or a range of them."""
+    """Serve a snapshot, or a byte range of it."""
     _require_feature(call, "SnapshotRead")
     name = call.path_parameters["name"]
     content = _read(call.node.config.snapshots_directory / name, f"a snapshot named {name}")
@@ -39,7 +39,7 @@ def snapshot(call: Call) -> Response:
 
 
 def create_snapshot(call: Call) -> Response:
-    """Ask for a snapshot at the next signature; what is written makes one due on a network at rest, too."""
+    """Request a snapshot at the next signature. The write triggers a signature even on an idle network."""
     _require_feature(call, "SnapshotCreate")
     call.tx.put("public:ccf.internal.snapshot_create", SINGLETON_KEY, b"0")
     call.keep_writes = True
@@ -48,7 +48,7 @@ def create_snapshot(call: Call) -> Response:
 
 
 def chunk_since(call: Call) -> Response:
-    """Where the committed chunk is that holds a transaction: here, at the next node by id, or at the primary."""
+    """Redirect to the committed chunk that holds a transaction: on this node, the next node by ID, or the primary."""
     _require_feature(call, "LedgerChunkRead")
     if "since" not in call.parameters:
         raise Refused(400, "InvalidQueryParameterValue", "Missing required query parameter 'since'")
@@ -65,7 +65,7 @@ def chunk_since(call: Call) -> Response:
 
 
 def chunk(call: Call) -> Response:
-    """The bytes of a committed chunk, or a range of them."""
+    """Serve a committed chunk, or a byte range of it."""
     _require_feature(call, "LedgerChunkRead")
     name = call.path_parameters["name"]
     content = _read(call.node.config.ledger_directory / name, f"a ledger chunk named {name}")
@@ -73,7 +73,7 @@ def chunk(call: Call) -> Response:
 
 
 def _next_node(call: Call) -> str:
-    """The one with the next id, whatever its status: also one that is gone."""
+    """Return the node with the next ID regardless of its status, even if it no longer runs."""
     others = sorted(nodes_table.rows(call.tx).keys() - {call.node.node_id})
     if not others:
         raise Refused(500, "InternalError", "Cannot redirect request. No other nodes present in the network")
@@ -99,7 +99,7 @@ def _serve(call: Call, content: bytes, headers: dict[str, str]) -> Response:
 
 
 def _standard(call: Call, content: bytes, headers: dict[str, str]) -> Response:
-    """As HTTP has it: part of the content only if that is asked for, and nothing of what the client has already."""
+    """Follow standard HTTP: send partial content only for a range request, and 304 if the client's ETag matches."""
     start, end = _range(call, len(content), last=1)
     part = content[start:end]
     tag = f'"sha-256=:{base64.b64encode(sha256(part).digest()).decode()}:"'
@@ -113,7 +113,7 @@ def _standard(call: Call, content: bytes, headers: dict[str, str]) -> Response:
 
 
 def _range(call: Call, size: int, *, last: int) -> tuple[int, int]:
-    """The first byte that is asked for, and the one after the last; `last` is added to the end that the client says."""
+    """Return the requested range as (start, exclusive end). `last` is added to the end that the client sent."""
     asked = re.fullmatch(r"bytes=(\d+)-(\d*)", call.request.headers.get("range", "bytes=0-"))
     if asked is None:
         raise Refused(400, "InvalidHeaderValue", "Unable to parse the range")

@@ -1,4 +1,4 @@
-"""Files as a node makes them: from CCF 7.0.5 on, for its own user alone."""
+"""Creates files as a CCF node does. From CCF 7.0.5, only the node's own user can access them."""
 
 from __future__ import annotations
 
@@ -13,29 +13,30 @@ from simulator.exits import abort
 from simulator.versions import Behaviour, Build
 
 ANYBODY = 0o666
-"""But for what the process' umask forbids."""
+"""The umask of the process still applies."""
 OWNER = 0o600
 
 UNBUFFERED = 1024
-"""Bytes from which C++'s streams write at once; less is written when they are closed."""
+"""C++ streams write this many bytes or more immediately. They buffer a smaller write until the stream is closed."""
 
 
 def create(path: Path, mode: int) -> BinaryIO:
-    """A new, empty file to write and read. Raises FileExistsError, OSError."""
+    """Create an empty file and open it for reading and writing. Raises FileExistsError or OSError."""
     return os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode), "w+b")
 
 
 def write(path: Path, text: str, mode: int) -> None:
-    """A file with this text; one that is there keeps its mode. Raises OSError."""
+    """Write `text` to a file. An existing file keeps its mode. Raises OSError."""
     with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode), "w") as file:
         file.write(text)
 
 
 @contextmanager
 def dumping(path: Path, text: str, build: Build) -> Iterator[None]:
-    """Around the writing of a whole file. Before 7.0.5, a short one that does not fit goes unnoticed (CCF facts §14.6).
+    """Handle errors as CCF does while it writes a whole file.
 
-    Raises NodeExit in place of any other OSError.
+    Before 7.0.5, CCF does not notice that a short file did not fit on the disk (CCF facts §14.6). Any other OSError
+    becomes a NodeExit.
     """
     try:
         yield
@@ -48,7 +49,7 @@ def dumping(path: Path, text: str, build: Build) -> Iterator[None]:
 
 @contextmanager
 def replaced(path: Path, mode: int) -> Iterator[BinaryIO]:
-    """Write a file that is there under its name only when it is whole. Raises OSError."""
+    """Write to a temporary file, and rename it to `path` when it is complete. Raises OSError."""
     part = path.with_name(f"{path.name}.tmp")
     part.unlink(missing_ok=True)
     with create(part, mode) as file:

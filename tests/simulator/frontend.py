@@ -1,4 +1,4 @@
-"""From an HTTP request on an interface to its answer: routing, forwarding, sessions (CCF facts §1)."""
+"""Handles the HTTP requests on an interface: routing, forwarding and session consistency (CCF facts §1)."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from simulator.versions import Behaviour
 
 
 class Host(node_call.NodeView, gov_types.NodeHooks, Protocol):
-    """The node that serves."""
+    """The node that serves the requests."""
 
     def execute(self, tx: Tx) -> TxID:
         """Append the transaction's writes to the ledger."""
         ...
 
     def discard(self, tx: Tx) -> None:
-        """Forget what hooks noted for a transaction that is thrown away."""
+        """Drop the state that hooks recorded for a discarded transaction."""
         ...
 
     def at_capacity(self) -> bool:
-        """Too much is uncommitted for another write."""
+        """Return whether too many transactions are uncommitted to accept another write."""
         ...
 
     async def forward(self, request: Request, interface: Interface) -> Response: ...
@@ -37,7 +37,7 @@ class Frontend:
     def __init__(self, node: Host, interface: Interface) -> None:
         self._node = node
         self._interface = interface
-        self._view: int | None = None  # the session is bound to it from its first request on
+        self._view: int | None = None  # The session is bound to the view of its first request.
 
     async def answer(self, request: Request) -> Response:
         if not self._accepts(request):
@@ -45,8 +45,11 @@ class Frontend:
         return await _answer(self._node, self._interface, request, self._check_session)
 
     def _accepts(self, request: Request) -> bool:
-        """CCF goes by the path as its endpoint declares it (CCF facts §3), which is played under `/node` alone. It
-        checks nothing that a backup has forwarded, nor before there is a consensus."""
+        """Return whether the interface's `accepted_endpoints` allow the request.
+
+        CCF matches the path as the endpoint declares it (CCF facts §3). The simulator does so only under `/node`. CCF
+        skips the check for requests that a backup forwarded, and before consensus exists.
+        """
         accepted = self._interface.accepted_endpoints
         if accepted is None or self._node.consensus is None:
             return True

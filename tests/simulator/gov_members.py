@@ -1,4 +1,4 @@
-"""Members acknowledge the state and become active: `/gov/members/state-digests` (CCF facts §6, §6.3)."""
+"""`/gov/members/state-digests`, where members acknowledge the state and become active (CCF facts §6, §6.3)."""
 
 from __future__ import annotations
 

@@ -124,7 +124,7 @@ def ballot(call: Call) -> Response:
 def _resolve(
     tx: Tx, hooks: NodeHooks, proposal_id: str, proposal: str, info: dict[str, Any], source: str
 ) -> dict[str, Any]:
-    """Count the ballots again, decide, and apply what is accepted. Raises GovError (500) if that fails."""
+    """Recount the ballots, resolve the proposal, and apply it if it is accepted. Raises GovError (500) on failure."""
     proposer = info["proposer_id"]
     votes: dict[str, bool] = {}
     failures: dict[str, dict[str, str]] = {}
@@ -169,7 +169,7 @@ def _validate(tx: Tx, source: str, proposal: str, hooks: NodeHooks) -> None:
 
 
 def _check_replay(tx: Tx, message: Message, digest: bytes, proposal_id: str) -> None:
-    """Refuse a message that was there before, or one older than the median of the recent ones; remember it."""
+    """Reject a replayed message, or one older than the median of the recent messages. Otherwise, record it."""
     created_at = message.created_at
     if created_at > LATEST_CREATED_AT:
         raise GovError(400, "InvalidCreatedAt", "Header parameter created_at value is too large")

@@ -1,4 +1,4 @@
-"""Recovery shares out and in: `/gov/recovery` (CCF facts §6, §8.2)."""
+"""`/gov/recovery`, where members fetch and submit recovery shares (CCF facts §6, §8.2)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def encrypted_share(call: Call) -> Response:
 
 
 def submit_share(call: Call) -> Response:
-    """At the threshold the node begins the private recovery; if the shares do not fit, all of them are forgotten."""
+    """Accept a share, and start private recovery at the threshold. If the shares are wrong, discard all of them."""
     tx, hooks = call.tx, call.hooks
     if service_status(tx) != "WaitingForRecoveryShares":
         reason = "Service is not waiting for recovery shares."

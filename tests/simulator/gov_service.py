@@ -1,4 +1,4 @@
-"""What anyone may read of the service: `/gov/service` (CCF facts §6)."""
+"""`/gov/service`, the information about a service that anyone can read (CCF facts §6)."""
 
 from __future__ import annotations
 

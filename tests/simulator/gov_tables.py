@@ -1,4 +1,4 @@
-"""The governance tables of the store, by CCF's names and in CCF's encodings (CCF facts §4.5, §6.6)."""
+"""The governance tables of the store, with CCF's names and encodings (CCF facts §4.5, §6.6)."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ LAST_RECOVERY_TYPE = "public:ccf.internal.last_recovery_type"
 
 @dataclass(frozen=True)
 class NewMember:
-    """A member as `command.start.members` names it."""
+    """A member from `command.start.members`."""
 
     certificate: str
     encryption_public_key: str | None = None
@@ -50,31 +50,36 @@ class NewMember:
 
 
 def read_json(tx: Tx, table: str, key: bytes = SINGLETON) -> Any:
-    """The JSON value at `key`; None if absent."""
+    """Return the JSON value at `key`, or None if there is none."""
     raw = tx.get(table, key)
     return None if raw is None else json.loads(raw)
 
 
 def write_json(tx: Tx, table: str, value: Any, key: bytes = SINGLETON) -> None:
-    """Compact, with sorted keys, as CCF writes it."""
+    """Write compact JSON with sorted keys, as CCF does."""
     tx.put(table, key, json.dumps(value, separators=(",", ":"), sort_keys=True, ensure_ascii=False).encode())
 
 
 def json_items(tx: Tx, table: str) -> Iterator[tuple[str, Any]]:
-    """Every row of a table with text keys, in the order of the keys."""
+    """Yield every row of a table that has text keys, in key order."""
     for key, value in sorted(tx.items(table)):
         yield key.decode(), json.loads(value)
 
 
 def certificate_id(pem: str) -> str:
-    """Lower-hex SHA-256 of the certificate's DER: the id of its member or user. ValueError if it does not parse."""
+    """Return the member or user ID, which is the SHA-256 of the certificate's DER in lowercase hex.
+
+    Raises ValueError if the certificate does not parse.
+    """
     der = x509.load_pem_x509_certificate(pem.encode()).public_bytes(Encoding.DER)
     return hashlib.sha256(der).hexdigest()
 
 
 def add_member(tx: Tx, member: NewMember) -> str:
-    """Write an Accepted member at the creation of a service; returns the member id. ValueError if the recovery role
-    contradicts the keys."""
+    """Add an Accepted member to a new service, and return the member's ID.
+
+    Raises ValueError if the recovery role contradicts the keys.
+    """
     role, key = member.recovery_role, member.encryption_public_key
     if role is not None and key is None and role != "NonParticipant":
         raise ValueError(f"a member with recovery role {role} needs an encryption public key")
@@ -105,7 +110,7 @@ def constitution(tx: Tx) -> str | None:
 
 
 def service_status(tx: Tx) -> str | None:
-    """ "Opening", "Open", "Recovering", "WaitingForRecoveryShares"; None if there is no service yet."""
+    """Return "Opening", "Open", "Recovering" or "WaitingForRecoveryShares", or None if no service exists yet."""
     info = read_json(tx, SERVICE_INFO)
     return None if info is None else str(info["status"])
 
@@ -115,7 +120,10 @@ def recovery_threshold(tx: Tx) -> int:
 
 
 def active_recovery_members(tx: Tx, role: str) -> dict[str, str]:
-    """Id -> encryption public key (PEM) of active members with the role "Participant" or "Owner", by ascending id."""
+    """Map the IDs of active members with `role` to their encryption public keys (PEM), in ascending ID order.
+
+    The role is "Participant" or "Owner".
+    """
     found: dict[str, str] = {}
     for key, pem in sorted(tx.items(MEMBER_ENCRYPTION_KEYS)):
         info = read_json(tx, MEMBER_INFO, key) or {}

@@ -1,4 +1,4 @@
-"""What governance and the node say to each other: requests, answers, and the node's hooks (CCF facts §6)."""
+"""The interface between governance and the node: requests, responses and the node's hooks (CCF facts §6)."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from simulator.kv import Tx
 from simulator.versions import Behaviour
 
 LedgerSecrets = Mapping[int, bytes]
-"""Seqno from which a ledger secret is valid -> its 32 raw bytes."""
+"""Maps the seqno from which a ledger secret is valid to its 32 raw bytes."""
 
 
 @dataclass(frozen=True)
 class Request:
-    """One HTTP request as it came in."""
+    """An HTTP request as it was received."""
 
     method: str
     path: str
-    """Without the query, e.g. "/gov/members/proposals:create"; as sent (not percent-decoded)."""
+    """The path as sent, without the query and not percent-decoded, such as "/gov/members/proposals:create"."""
     query: str = ""
-    """Without the question mark, as sent."""
+    """The query as sent, without the question mark."""
     headers: Mapping[str, str] = field(default_factory=dict)
-    """Names in lower case."""
+    """Header names are lowercase."""
     body: bytes = b""
 
     @property
@@ -37,12 +37,12 @@ class Request:
 
 @dataclass(frozen=True)
 class Response:
-    """The answer; `keep_writes` says whether the transaction's writes are to be applied or thrown away."""
+    """An HTTP response. `keep_writes` tells the node whether to apply or discard the transaction's writes."""
 
     status: int
     body: bytes = b""
     headers: Mapping[str, str] = field(default_factory=dict)
-    """Names in lower case; content-length and x-ms-ccf-transaction-id are the node's to add."""
+    """Header names are lowercase. The node adds content-length and x-ms-ccf-transaction-id."""
     keep_writes: bool = True
 
     @classmethod
@@ -51,7 +51,7 @@ class Response:
 
 
 class GovError(Exception):
-    """A refusal in CCF's shape: HTTP status, code and message; its transaction is thrown away."""
+    """An error in CCF's format, with an HTTP status, a code and a message. Its transaction is discarded."""
 
     def __init__(self, status: int, code: str, message: str, *details: Mapping[str, Any]) -> None:
         super().__init__(message)
@@ -65,69 +65,76 @@ class GovError(Exception):
 
 
 class NodeHooks(Protocol):
-    """What governance asks of the node it runs on. A method that cannot do it raises RuntimeError with the reason.
+    """What governance needs from the node that it runs on. A method that fails raises RuntimeError with the reason.
 
-    Everything a hook does to the service goes through `tx`, so that it happens exactly if the transaction is applied
-    (a transaction may be executed again after a conflict). Nothing here blocks.
+    A hook changes the service only through `tx`, so the change takes effect only if the transaction is applied. A
+    transaction can run again after a conflict. No hook blocks.
     """
 
     def has(self, behaviour: Behaviour) -> bool:
-        """Whether the version that it plays does so."""
+        """Return whether the simulated CCF version has this behaviour."""
         ...
 
     def startup_state(self) -> str:
-        """As in /node/state: "PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger", ..."""
+        """Return the state in /node/state, such as "PartOfNetwork", "PartOfPublicNetwork" or "ReadingPrivateLedger"."""
         ...
 
     def state_root(self, tx: Tx) -> bytes:
-        """Root (32 bytes) of the Merkle tree over the entries 1..tx.snapshot; binds proposal ids to the state."""
+        """Return the 32-byte Merkle root over entries 1..tx.snapshot. It binds proposal IDs to the state."""
         ...
 
     def view_at(self, seqno: int) -> int | None:
-        """View of the entry at `seqno`; None if unknown."""
+        """Return the view of the entry at `seqno`, or None if it is unknown."""
         ...
 
     def transaction_status(self, view: int, seqno: int) -> str:
-        """As in /node/tx: "Unknown", "Pending", "Committed" or "Invalid"."""
+        """Return the status in /node/tx: "Unknown", "Pending", "Committed" or "Invalid"."""
         ...
 
     def committed(self) -> tuple[int, int]:
-        """(view, seqno) of the last committed entry."""
+        """Return the (view, seqno) of the last committed entry."""
         ...
 
     def ledger_secrets(self, tx: Tx) -> LedgerSecrets:
-        """Every ledger secret this node holds now. On a recovering service: only the new service's own."""
+        """Return the ledger secrets that this node holds. A recovering service holds only its own new secret."""
         ...
 
     def share_new_ledger_secret(self, tx: Tx, secret: bytes) -> None:
-        """Rekey: hand `secret` to every trusted node through the (public, encrypted) secrets table of `tx`.
+        """Rekey the ledger: send `secret` to every trusted node through the public, encrypted secrets table of `tx`.
 
-        It is valid from the entry after the one that carries it. Its recovery shares are already written to `tx`.
+        The secret is valid from the entry after the one that carries it. Its recovery shares are already in `tx`.
         """
         ...
 
     def initiate_private_recovery(self, tx: Tx, secrets: LedgerSecrets) -> None:
-        """The shares are complete: hand the recovered `secrets` to every trusted node through `tx`, and begin to read
-        the private ledger once it is applied. Raises RuntimeError unless the node is PartOfPublicNetwork."""
+        """Send the `secrets` that the shares restored to every trusted node through `tx`.
+
+        The node starts to read the private ledger when `tx` is applied. Raises RuntimeError unless the node is
+        PartOfPublicNetwork.
+        """
         ...
 
     def encrypted_ledger_secrets(self) -> tuple[Mapping[str, Any], ...]:
-        """Every value ever written to `public:ccf.internal.historical_encrypted_ledger_secret`, oldest first, as
-        `shares.EncryptedSecretsHistory` collects them while the node applies entries."""
+        """Return every value written to `public:ccf.internal.historical_encrypted_ledger_secret`, oldest first.
+
+        `shares.EncryptedSecretsHistory` collects them while the node applies entries.
+        """
         ...
 
     def generate_endorsed_certificate(self, csr: str, valid_from: str, days: int) -> str:
-        """PEM certificate for a node's PEM signing request, signed by the service's key.
+        """Sign a node's PEM signing request with the service key, and return the PEM certificate.
 
-        `valid_from` in any form of CCF facts §6.4; RuntimeError if it is none, or the request does not parse."""
+        `valid_from` can have any format in CCF facts §6.4. Raises RuntimeError if it does not, or if the request does
+        not parse.
+        """
         ...
 
     def generate_network_certificate(self, valid_from: str, days: int) -> str:
-        """PEM: a new self-signed certificate of the service's present key."""
+        """Return a new self-signed PEM certificate for the current service key."""
         ...
 
     def trigger_ledger_chunk(self, tx: Tx) -> None:
-        """End the ledger chunk at the next signature."""
+        """Close the ledger chunk at the next signature."""
         ...
 
     def trigger_snapshot(self, tx: Tx) -> None:
@@ -135,13 +142,13 @@ class NodeHooks(Protocol):
         ...
 
     def log(self, message: str) -> None:
-        """console.log and the like of governance and application code."""
+        """Log the console output of governance and application code."""
         ...
 
 
 @dataclass(frozen=True)
 class Call:
-    """One request at its endpoint: matched path parameters, and the verified message if the endpoint takes one."""
+    """A request to an endpoint, with its path parameters and, if the endpoint requires one, the verified message."""
 
     tx: Tx
     request: Request
@@ -151,20 +158,20 @@ class Call:
 
     @property
     def signed(self) -> Message:
-        """The message of an endpoint that takes one."""
+        """The verified message. Use it only in endpoints that require one."""
         if self.message is None:
             raise RuntimeError("this endpoint takes no signed message")
         return self.message
 
     def identifier(self, parameter: str, kind: str) -> str:
-        """A path parameter that must be 32 bytes in hexadecimal; `kind` as in "member ID"."""
+        """Return a path parameter that must be 32 bytes in hex. `kind` names it in the error, such as "member ID"."""
         value = self.path[parameter]
         if re.fullmatch(r"[0-9a-fA-F]{64}", value) is None:
             raise GovError(400, "InvalidResourceName", f"'{value}' is not a valid hex-encoded {kind}")
         return value
 
     def signer(self) -> str:
-        """The member of the path, if that is who signed."""
+        """Return the member ID in the path. Raise GovError if a different member signed the message."""
         member = self.path["memberId"]
         if self.signed.kid != member:
             message = (
@@ -175,7 +182,7 @@ class Call:
         return member
 
     def json(self) -> dict[str, Any]:
-        """The signed payload, which must be a JSON object."""
+        """Parse the signed payload, which should be a JSON object."""
         try:
             value = json.loads(self.signed.payload)
         except ValueError as error:

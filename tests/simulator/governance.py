@@ -1,4 +1,4 @@
-"""The `/gov` frontend of a node: members' signed messages and what they read (CCF facts §6, api-version 2024-07-01)."""
+"""The `/gov` frontend, which serves members' signed messages and queries (CCF facts §6, api-version 2024-07-01)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ API_VERSIONS = ("2023-06-01-preview", "2024-07-01")
 
 @dataclass(frozen=True)
 class _Signed:
-    """Which signed message an endpoint takes, and whether its member must be Active."""
+    """The type of signed message that an endpoint requires, and whether the signer must be Active."""
 
     message_type: str
     policy: str
@@ -84,23 +84,23 @@ _ENDPOINTS = (
 
 
 def is_write(request: Request) -> bool:
-    """True if only the primary can answer (the node forwards or redirects it): every POST."""
+    """Return whether only the primary can answer, which is true of every POST. A backup forwards or redirects it."""
     return request.method == "POST"
 
 
 def with_version(request: Request) -> Request:
-    """The request as it means the newest api-version, if it names none, or `latest`."""
+    """Use the newest api-version if the request has none or asks for `latest`."""
     if request.parameters.get("api-version", "latest") != "latest":
         return request
     return replace(request, query=urlencode({**request.parameters, "api-version": API_VERSIONS[-1]}))
 
 
 def handle(tx: Tx, request: Request, hooks: NodeHooks) -> Response:
-    """Answer one request under /gov/.
+    """Answer a request under /gov/. No client input makes this function raise.
 
-    Never raises for anything a client sent. The caller applies `tx` if `response.keep_writes` (and it has writes)
-    and adds `x-ms-ccf-transaction-id` then; otherwise it throws `tx` away, and CCF adds no such header.
-    FrontendNotOpen, forwarding, redirection and session consistency are the caller's business.
+    If `response.keep_writes` is set and `tx` has writes, the caller applies `tx` and adds `x-ms-ccf-transaction-id`.
+    Otherwise it discards `tx`, and CCF adds no such header. The caller also handles FrontendNotOpen, forwarding,
+    redirection and session consistency.
     """
     try:
         return _handle(tx, request, hooks)
@@ -134,7 +134,7 @@ def _check_api_version(parameters: Mapping[str, str]) -> None:
 
 
 def _authenticate(tx: Tx, request: Request, signed: _Signed) -> cose.Message:
-    """The request's message, if a member signed it and it is of the right type."""
+    """Return the request's message after checking that a member signed it and that it has the expected type."""
     content_type = request.headers.get("content-type")
     if content_type is None:
         raise _unauthorised("Missing content-type header", signed)

@@ -1,4 +1,4 @@
-"""HTTP/1.1 over asyncio streams, both sides: what a node serves, and what it asks of other nodes."""
+"""An HTTP/1.1 server and client over asyncio streams. A node uses the client to call other nodes."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Response:
     status: int
     body: bytes = b""
     headers: Mapping[str, str] = field(default_factory=dict)
-    close: bool = False  # the session ends after this answer
+    close: bool = False  # Close the session after this response.
 
     @classmethod
     def json(cls, body: Any, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:
@@ -44,7 +44,7 @@ class Response:
 
     @classmethod
     def error(cls, status: int, code: str, message: str, *, close: bool = False) -> Response:
-        """An answer in OData's error shape (CCF facts §1)."""
+        """Build an error response in the OData format (CCF facts §1)."""
         body = json.dumps({"error": {"code": code, "message": message}}).encode()
         return cls(status, body, {"content-type": "application/json"}, close)
 
@@ -63,7 +63,7 @@ async def serve(
     idle_timeout: float | None,
     max_body: int,
 ) -> None:
-    """Answer the requests of one connection until either side ends it."""
+    """Answer the requests on one connection until either side closes it."""
     peer = h11.Connection(h11.SERVER)
     try:
         while True:
@@ -86,7 +86,7 @@ async def serve(
 
 
 async def ask(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, request: Request) -> Response:
-    """One request and its answer, on a connection that is then closed. Raises ConnectionError."""
+    """Send one request and return its response. The caller then closes the connection. Raises ConnectionError."""
     peer = h11.Connection(h11.CLIENT)
     headers = [("host", "node"), *request.headers.items(), ("content-length", str(len(request.body)))]
     writer.write(peer.send(h11.Request(method=request.method, target=request.target or "/", headers=headers)) or b"")
@@ -113,7 +113,7 @@ async def ask(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, reques
 
 
 def location(response: Response, asked: Address) -> tuple[Address, str]:
-    """Where a redirection leads: the address, which may be the same, and the path with its query."""
+    """Return the target of a redirect: the address, which may be unchanged, and the path with its query."""
     where = urlsplit(response.headers.get("location", ""))
     address = Address(where.hostname, where.port or 443) if where.hostname else asked
     return address, f"{where.path}?{where.query}" if where.query else where.path

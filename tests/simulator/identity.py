@@ -1,4 +1,4 @@
-"""Keys and certificates of nodes and services, shaped as CCF's own (CCF facts §3, §7.4)."""
+"""Keys and certificates for nodes and services, in the same form as CCF's (CCF facts §3, §7.4)."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Validity:
 
     @classmethod
     def parse(cls, valid_from: str, days: int) -> Validity:
-        """Of a governance action's `valid_from` (CCF facts §6.4). Raises ValueError."""
+        """Parse the `valid_from` of a governance action (CCF facts §6.4). Raises ValueError."""
         for form in _VALID_FROM:
             try:
                 parsed = datetime.datetime.strptime(valid_from, form)
@@ -55,7 +55,7 @@ class Validity:
 
     @classmethod
     def of(cls, certificate_pem: str) -> Validity:
-        """The validity of a certificate, in whole days from its start."""
+        """Return the validity period of a certificate, rounded to whole days."""
         certificate = x509.load_pem_x509_certificate(certificate_pem.encode())
         start = certificate.not_valid_before_utc
         length = certificate.not_valid_after_utc - start + datetime.timedelta(seconds=1)
@@ -90,12 +90,12 @@ class KeyPair:
 
     @cached_property
     def fingerprint(self) -> str:
-        """SHA-256 of the public key in DER, lower-case hex: a node's id."""
+        """The node ID: the SHA-256 of the DER public key, in lowercase hex."""
         return hashlib.sha256(self.public_der).hexdigest()
 
 
 def self_signed(key: KeyPair, subject: str, alt_names: tuple[str, ...], validity: Validity) -> str:
-    """A node's own certificate, in PEM."""
+    """Return a node's self-signed certificate in PEM."""
     name = x509.Name.from_rfc4514_string(subject)
     builder = _builder(name, name, key.private.public_key(), key.private.public_key(), validity)
     builder = builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
@@ -103,7 +103,7 @@ def self_signed(key: KeyPair, subject: str, alt_names: tuple[str, ...], validity
 
 
 def service_certificate(key: KeyPair, subject: str, validity: Validity) -> str:
-    """A service's self-signed certificate, in PEM."""
+    """Return a service's self-signed certificate in PEM."""
     name = x509.Name.from_rfc4514_string(subject)
     builder = _builder(name, name, key.private.public_key(), key.private.public_key(), validity)
     builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=1), critical=True)
@@ -124,7 +124,7 @@ def signing_request(key: KeyPair, subject: str, alt_names: tuple[str, ...]) -> s
 
 
 def endorse(csr_pem: str, service: KeyPair, service_certificate_pem: str, validity: Validity) -> str:
-    """The certificate that a service gives a node for its signing request, in PEM."""
+    """Sign a node's signing request with the service key, and return the certificate in PEM."""
     csr = x509.load_pem_x509_csr(csr_pem.encode())
     issuer = x509.load_pem_x509_certificate(service_certificate_pem.encode()).subject
     public = csr.public_key()
@@ -138,19 +138,19 @@ def endorse(csr_pem: str, service: KeyPair, service_certificate_pem: str, validi
 
 
 def public_key_of_csr(csr_pem: str) -> bytes:
-    """DER of a signing request's public key. Raises ValueError."""
+    """Return a signing request's public key in DER. Raises ValueError."""
     csr = x509.load_pem_x509_csr(csr_pem.encode())
     return csr.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 
 
 def certificate_key(certificate_pem: str) -> bytes:
-    """DER of a certificate's public key. Raises ValueError."""
+    """Return a certificate's public key in DER. Raises ValueError."""
     certificate = x509.load_pem_x509_certificate(certificate_pem.encode())
     return certificate.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
 
 
 def key_id(public_der: bytes) -> str:
-    """The node id that goes with a public key in DER."""
+    """Return the node ID for a DER public key."""
     return hashlib.sha256(public_der).hexdigest()
 
 
@@ -159,7 +159,7 @@ def key_pem(public_der: bytes) -> str:
 
 
 def subject(certificate_pem: str) -> str:
-    """In RFC 4514 form, e.g. "CN=CCF Service"."""
+    """Return the certificate's subject in RFC 4514 form, such as "CN=CCF Service"."""
     return x509.load_pem_x509_certificate(certificate_pem.encode()).subject.rfc4514_string()
 
 
@@ -201,7 +201,7 @@ def _with_alt_names(builder: x509.CertificateBuilder, names: list[x509.GeneralNa
 
 
 def _general_names(alt_names: tuple[str, ...]) -> list[x509.GeneralName]:
-    """Of CCF's "iPAddress:1.2.3.4" and "dNSName:foo". Raises ValueError."""
+    """Parse names in CCF's format, such as "iPAddress:1.2.3.4" and "dNSName:foo". Raises ValueError."""
     names: list[x509.GeneralName] = []
     for one in alt_names:
         kind, _, value = one.partition(":")

@@ -1,6 +1,6 @@
-"""The search for the identities of earlier services, which receipts of their transactions come with (#7922).
+"""Finds the identities of earlier services, which the receipts for their transactions include (#7922).
 
-That of the service before the present one is in the node's state; all others are read from the ledger, once.
+The node's state holds the identity of the previous service. The node reads all older ones from the ledger, once.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ Service = Mapping[str, Any]
 
 @dataclass
 class IdentityHistory:
-    """What one node has found."""
+    """The result of one node's search."""
 
     given_up: bool = False
 
     async def fetch(self, ledger: LedgerDirectory, service: Service, how: IdentityHistoryFetch) -> None:
-        """Go back from a service to the first one, as long as the attempts last."""
+        """Follow the chain of services back to the first one. Give up after the configured number of attempts."""
         earliest: Service | None = service
         for _ in range(how.max_attempts):
             try:
@@ -41,13 +41,13 @@ class IdentityHistory:
         self.given_up = True
 
     def lacks(self, ledger: LedgerDirectory, service: Service, seqno: int) -> bool:
-        """Whether the node will never know who has signed at a seqno. Raises LedgerError."""
+        """Return whether the node has given up on finding the service that signed `seqno`. Raises LedgerError."""
         previous = _before(ledger, service) if self.given_up else None
         return previous is not None and seqno < TxID.parse(previous["current_service_create_txid"]).seqno
 
 
 def _before(ledger: LedgerDirectory, service: Service) -> Service | None:
-    """None of the first. Raises LedgerError."""
+    """Return the previous service, or None for the first service. Raises LedgerError."""
     seqno = service.get("previous_service_identity_version")
     if seqno is None:
         return None

@@ -1,6 +1,6 @@
-"""Runs members' and applications' JavaScript with CCF's `ccf` object over a transaction (CCF facts §6.3).
+"""Runs governance and application JavaScript in a transaction, with CCF's `ccf` object (CCF facts §6.3).
 
-Each `Script` is one QuickJS context of its own, as in CCF: nothing survives from one evaluation to the next.
+As in CCF, each `Script` has its own QuickJS context, so no state survives from one evaluation to the next.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ MEMORY_LIMIT = 100 * 1024 * 1024
 STACK_LIMIT = 1024 * 1024
 
 _BINARY = "latin-1"
-"""Bytes pass to and from scripts as strings of one character each."""
+"""Bytes pass to and from scripts as strings with one character for each byte."""
 
 HostCall = Callable[..., Any]
 
 
 class Access(Enum):
-    """Who runs, which decides the tables it may touch."""
+    """The kind of code that runs, which determines the tables that it can access."""
 
     GOVERNANCE_READ = "read-only governance"
     GOVERNANCE_WRITE = "read-write governance"
@@ -40,7 +40,7 @@ class Access(Enum):
 
 
 class ScriptError(Exception):
-    """An exception left the script (or it did not evaluate): `reason` as JavaScript words it, and the stack."""
+    """The script threw an exception or failed to evaluate. `reason` is JavaScript's message; `trace` is the stack."""
 
     def __init__(self, reason: str, trace: str) -> None:
         super().__init__(reason)
@@ -55,7 +55,7 @@ class Bytes:
 
 
 def permission(access: Access, table: str) -> str:
-    """ "rw", "r" or "" for a table by its name, as CCF's read/write restrictions have it."""
+    """Return the access that CCF grants to a table, based on the table's name: "rw", "r" or ""."""
     public = table.startswith("public:")
     name = table.removeprefix("public:")
     governance = access in (Access.GOVERNANCE_READ, Access.GOVERNANCE_WRITE)
@@ -224,7 +224,10 @@ class Script:
         self._context.eval(_PRELUDE)
 
     def enable(self, feature: str, calls: Mapping[str, HostCall]) -> None:
-        """Add the functions of "governance" or "apply" to `ccf`, served by `calls` (RuntimeError = their failure)."""
+        """Add the "governance" or "apply" functions to `ccf`.
+
+        `calls` implement them, and raise RuntimeError to fail.
+        """
         self._calls.update(calls)
         self._context.eval(f"__enable({json.dumps(feature)})")
 
@@ -237,26 +240,28 @@ class Script:
                     pass
                 if self._context.eval("globalThis.__failure !== undefined"):
                     self._context.eval("throw globalThis.__failure")
-            # A module evaluated first is found by its name; this is how its exports are reached.
+            # The only way to reach the exports is to import the evaluated module by its name.
             self._context.module("import * as m from '<input>'; globalThis.__module = m;")
         except quickjs.JSException as error:
             reason, _, trace = str(error).partition("\n")
             raise ScriptError(reason, trace) from None
 
     def call(self, function: str, *arguments: Any) -> Any:
-        """Call an exported function with JSON-compatible arguments; None for undefined. Raises ScriptError."""
+        """Call an exported function with JSON-compatible arguments. Return None for undefined. Raises ScriptError."""
         described = self._call(function, f"[...JSON.parse({_literal(arguments)})]", _DESCRIBE_VALUE)
         return _plain(described)
 
     def answer(self, function: str, request: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Call an endpoint with a CCF request object (`body` as bytes); what it returned: statusCode, headers, and
-        body (JSON-compatible, `Bytes`, or None). Raises ScriptError."""
+        """Call an endpoint with a CCF request object whose `body` is bytes.
+
+        Return its statusCode, headers and body. The body is JSON-compatible, `Bytes` or None. Raises ScriptError.
+        """
         prepared = {**request, "body": request["body"].decode(_BINARY)}
         described = self._call(function, f"[__request({_literal(prepared)})]", _DESCRIBE_ANSWER)
         return {**described, "body": _plain(described["body"])}
 
     def arity(self, function: str) -> int | None:
-        """How many parameters an exported function has; None if it is none."""
+        """Return the number of parameters of an exported function, or None if there is no such function."""
         found = self._context.eval(
             f"typeof __module[{json.dumps(function)}] === 'function' ? __module[{json.dumps(function)}].length : -1"
         )

@@ -1,4 +1,4 @@
-"""A joiner's side of joining: ask, wait, give up (CCF facts §7.1)."""
+"""The client side of joining: a new node repeats its request until it is trusted or refused (CCF facts §7.1)."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from simulator.http1 import Request, Response
 
 @dataclass(frozen=True)
 class Joined:
-    """What a service hands to a node it trusts."""
+    """What a service sends to a node that it trusts."""
 
     service_certificate: str  # PEM
     service_key: bytes  # PEM
-    endorsed_certificate: str  # PEM, of the node
+    endorsed_certificate: str  # the node's certificate, in PEM
     ledger_secrets: Mapping[int, bytes]
     public_only: bool
-    recovered_up_to: int  # last signature the service was recovered from; 0 if it is not being recovered
+    recovered_up_to: int  # The last signature that the service recovered from, or 0 outside a recovery.
 
 
 class Joiner:
-    """Asks the target until it is trusted.
+    """Repeats the join request until the node is trusted.
 
-    `fetch` gets a newer snapshot when the target finds the node's own too old, and the `body` of the next request
-    says so; without it the node ends at that answer, as at any other refusal.
+    If the target rejects the node's snapshot as too old, `fetch` downloads a newer one, and `body` reports it in the
+    next request. Without `fetch`, the node exits, as it does for any other refusal.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class Joiner:
         self._log = log
 
     async def join(self) -> Joined:
-        """Returns once trusted. Raises NodeExit if the service refuses, or is not the one expected."""
+        """Return when the node is trusted. Raise NodeExit if the service refuses it or has the wrong identity."""
         while True:
             outcome = await self._attempt()
             if outcome is not None:
@@ -82,7 +82,7 @@ class Joiner:
         return self._outcome(json.loads(response.body))
 
     async def _refused(self, target: Address, response: Response) -> None:
-        """Make good what the target has refused, or raise NodeExit."""
+        """Fetch a newer snapshot if that resolves the refusal. Otherwise, raise NodeExit."""
         reason = response.body.decode(errors="replace")
         if self._fetch is None or "StartupSeqnoIsOld" not in reason:
             raise fatal_error(f"Join request to {target} returned {response.status}: {reason}")

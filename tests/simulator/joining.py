@@ -1,4 +1,4 @@
-"""How a service takes in a new node: `POST /node/join` (CCF facts §7.1)."""
+"""The service side of joining: `POST /node/join` (CCF facts §7.1)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from simulator.versions import Behaviour, Build, LedgerSignMode
 
 
 class JoinRefused(Exception):
-    """A joiner ends for good when `status` is 4xx, and tries again when it is 5xx."""
+    """A refused join request. The joiner exits on a 4xx `status`, and retries on a 5xx."""
 
     def __init__(self, status: int, code: str, message: str) -> None:
         super().__init__(message)
@@ -25,11 +25,11 @@ class JoinRefused(Exception):
 
 
 class NotPrimary(Exception):
-    """The joiner is to ask the primary."""
+    """The joiner must send its request to the primary."""
 
 
 class Host(Protocol):
-    """What taking in a node needs of the node that is asked."""
+    """What the join endpoint needs from the node that receives the request."""
 
     state: str
 
@@ -41,7 +41,7 @@ class Host(Protocol):
     def can_write(self) -> bool: ...
 
     def pending_node_asks(self, node_id: str) -> None:
-        """A node that is Pending, or is about to be, has asked again."""
+        """Record a join request from a node that is Pending or is about to become Pending."""
         ...
 
     def secrets_for_joiner(self) -> Mapping[int, bytes]:
@@ -49,7 +49,7 @@ class Host(Protocol):
         ...
 
     def service_private_key(self) -> bytes:
-        """PEM."""
+        """Return the key in PEM."""
         ...
 
     def endorse(self, csr: str, validity: identity.Validity) -> str: ...
@@ -62,7 +62,10 @@ class Outcome:
 
 
 def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
-    """Take in, or go on with, a joiner. Raises JoinRefused, NotPrimary; ValueError or KeyError if malformed."""
+    """Handle a first or repeated join request.
+
+    Raises JoinRefused or NotPrimary. A malformed request raises ValueError or KeyError.
+    """
     if host.state not in ("PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger"):
         raise JoinRefused(500, "InternalError", "Target node should be part of network to accept new nodes.")
     applicant = _applicant(asked)
@@ -93,7 +96,11 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
 
 
 def _check_start(host: Host, asked: Mapping[str, Any]) -> None:
-    """A joiner cannot be caught up from before where this node started; nor should it that may fetch a snapshot."""
+    """Refuse a joiner whose startup seqno is too old.
+
+    This node cannot replicate entries from before its own startup seqno. In newer versions, a joiner that can still
+    fetch a snapshot must also start from the newest one.
+    """
     wanted, config = host.startup_seqno, host.config
     if config.build.has(Behaviour.EMPTY_JOINERS_FETCH) and asked.get("join_fetch_count") == 0:
         wanted = max([wanted, *(seqno for seqno, _ in snapshots.committed(config.snapshots_directory))])
@@ -138,7 +145,7 @@ def _check_new(tx: Tx, applicant: Applicant) -> None:
 
 
 def _check_sign_mode(host: Host, asked: Mapping[str, Any]) -> None:
-    """Who does not say how it signs is of an older version, and may join."""
+    """Refuse a Dual-mode joiner on a COSE-only network. An older joiner reports no mode, and may join."""
     if host.config.build.sign_mode is LedgerSignMode.COSE_ONLY and asked.get("ledger_sign_mode") == LedgerSignMode.DUAL:
         reason = "This network does not accept nodes running in Dual signing mode."
         raise JoinRefused(400, "InvalidInput", reason)
@@ -163,7 +170,10 @@ def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any]) -> dict[
 
 
 def request_body(applicant: Applicant, startup_seqno: int, build: Build, snapshots_had: int) -> dict[str, Any]:
-    """What a joiner posts; `snapshots_had` are those it found or fetched so far, 1 at least if it may fetch none."""
+    """Build the body of a join request.
+
+    `snapshots_had` counts the snapshots that the joiner has found or fetched. It is at least 1 if fetching is disabled.
+    """
     newer: dict[str, Any] = {}
     if build.has(Behaviour.EMPTY_JOINERS_FETCH):
         newer["join_fetch_count"] = snapshots_had

@@ -15,7 +15,7 @@ from simulator.ledger_format import EntryFlags, MalformedEntry, PublicDomain, Ra
 from simulator.merkle import MerkleTree, Signer
 
 Writes = dict[str, dict[bytes, bytes | None]]
-"""table -> key -> value; None removes the key. Tables whose name starts with "public:" are public, others private."""
+"""Maps table -> key -> value. None removes the key. Only tables whose names start with "public:" are public."""
 
 
 class TxID(NamedTuple):
@@ -35,11 +35,11 @@ class TxID(NamedTuple):
 
 
 class OutOfOrder(Exception):
-    """An entry that does not follow the last applied one (seqno + 1, same or later view)."""
+    """The entry does not follow the last applied one. It must have the next seqno, and the same or a later view."""
 
 
 class SnapshotGone(Exception):
-    """A transaction reads what is no longer kept: compacted or rolled back since it began. Begin it again."""
+    """The state that a transaction reads was compacted or rolled back after it began. Retry the transaction."""
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class AppliedEntry:
-    """What `Store.apply` made of one ledger entry."""
+    """The result of `Store.apply` for one ledger entry."""
 
     txid: TxID
     writes: Writes  # public, and private if it could be decrypted
@@ -64,19 +64,19 @@ class AppliedEntry:
 
 
 class _Table:
-    """One table: for each key its versions (seqno, value or None for removed), oldest first."""
+    """A table that keeps the versions of each key as (seqno, value), oldest first. None marks a removal."""
 
     __slots__ = ("last_write", "rows")
 
     def __init__(self) -> None:
         self.rows: dict[bytes, list[tuple[int, bytes | None]]] = {}
-        self.last_write = 0  # of any key; may be that of an entry rolled back since
+        self.last_write = 0  # The seqno of the last write to any key. That entry may have been rolled back.
 
 
 class Tx:
-    """A read-write transaction on a snapshot of the store; its own writes are visible to it.
+    """A read-write transaction on a snapshot of the store. It sees its own writes.
 
-    Reads raise SnapshotGone once the store has moved on so far that the snapshot is lost.
+    Reads raise SnapshotGone after a compaction or a rollback has discarded the snapshot.
     """
 
     writes: Writes
@@ -91,7 +91,7 @@ class Tx:
 
     @property
     def snapshot(self) -> int:
-        """Seqno this transaction reads at."""
+        """The seqno at which this transaction reads."""
         return self._snapshot
 
     def get(self, table: str, key: bytes) -> bytes | None:
@@ -112,7 +112,7 @@ class Tx:
             self.writes[table].pop(key, None)
 
     def items(self, table: str) -> Iterator[tuple[bytes, bytes]]:
-        """The rows as they are now, ordered by key."""
+        """Return the rows that this transaction sees, ordered by key."""
         self._check(table)
         self._read_tables.add(table)
         stored = self._store._tables.get(table)
@@ -126,7 +126,7 @@ class Tx:
         return iter([(key, value) for key, value in sorted(rows.items()) if value is not None])
 
     def version_of(self, table: str, key: bytes) -> int | None:
-        """Seqno of the last write of `key` ("last_written"); None if absent."""
+        """Return the seqno of the last write to `key` ("last_written"), or None if the key is absent."""
         version = self._version(table, key)
         return None if version is None else version[0]
 
@@ -151,19 +151,19 @@ class Tx:
 
 
 class Store:
-    """The whole state of one node, by version. A fresh one is at 0.0.
+    """The versioned state of one node. A new store is at 0.0.
 
-    `secrets` are consulted at each entry: private domains whose key is missing are left out (`private_pending`) until
-    `apply_private`. The Merkle tree follows the entries.
+    The store looks up the key for each entry in `secrets`. If the key is missing, it skips the private domain
+    (`private_pending`) until `apply_private`. Each entry also extends the Merkle tree.
     """
 
     current: TxID  # last applied
     compacted: int  # globally committed seqno
     secrets: LedgerSecrets
-    tree: MerkleTree  # of the entries up to `current`
+    tree: MerkleTree  # covers the entries up to `current`
 
     def __init__(self, secrets: LedgerSecrets, *, takes_forgeries: bool = False) -> None:
-        """`takes_forgeries`: what the service alone has signed is not checked, to write forged ledgers."""
+        """`takes_forgeries` skips the check of COSE-only signatures, so that tests can write forged ledgers."""
         self._takes_forgeries = takes_forgeries
         self.current = TxID(0, 0)
         self.compacted = 0
@@ -176,7 +176,7 @@ class Store:
         self._rollbacks = 0
 
     def begin(self, *, committed: bool = False) -> Tx:
-        """A transaction on the current state, or (committed=True) on the globally committed state."""
+        """Begin a transaction on the current state or, if `committed` is set, on the globally committed state."""
         return Tx(self, self.compacted if committed else self.current.seqno)
 
     def conflicts(self, tx: Tx) -> bool:
@@ -191,7 +191,7 @@ class Store:
             versions = self._tables[table].rows.get(key)
             if versions is None:
                 if tx.snapshot < self.compacted:
-                    return True  # may have been there, and removed and compacted since
+                    return True  # The key may have existed, and then been removed and compacted.
             elif versions[-1][0] > tx.snapshot:
                 return True
         return False
@@ -204,11 +204,11 @@ class Store:
         flags: EntryFlags = EntryFlags.NONE,
         claims: bytes = ledger_format.NO_CLAIMS,
     ) -> Entry:
-        """Serialise `writes` as the next entry (current.seqno + 1); does not apply it.
+        """Serialise `writes` as the next entry (current.seqno + 1), without applying it.
 
-        `flags` ask the ledger to end its chunk: before the entry (the create transaction of a recovery) or after it
-        (signatures only). `claims` is the digest that its receipt shows. Raises LookupError if no ledger secret covers
-        the seqno.
+        `flags` tell the ledger to close its chunk before the entry (the create transaction of a recovery) or after it
+        (signatures only). `claims` is the digest that the entry's receipt shows. Raises LookupError if no ledger secret
+        covers the seqno.
         """
         txid = TxID(view, self.current.seqno + 1)
         key = self.secrets.key_for(txid.seqno)
@@ -225,15 +225,15 @@ class Store:
         return Entry(txid, raw, {name: dict(rows) for name, rows in writes.items()}, evidence)
 
     def prepare_signature(self, view: int, signer: Signer, *, flags: EntryFlags = EntryFlags.NONE) -> Entry:
-        """The next entry as a signature over everything before it; as `prepare` otherwise."""
+        """Like `prepare`, but the entry is a signature over all earlier entries."""
         writes = merkle.signature_writes(self.tree, view, signer, previous_signature=self.last_signed.seqno)
         return self.prepare(writes, view, flags=flags)
 
     def apply(self, entry: bytes) -> AppliedEntry:
-        """Deserialise one entry and append it; signatures are verified.
+        """Deserialise an entry and append it. If it is a signature, verify it.
 
-        Raises ledger_format.MalformedEntry, merkle.BadSignature, ledger_crypto.DecryptionFailed, OutOfOrder; the store
-        is then unchanged.
+        Raises ledger_format.MalformedEntry, merkle.BadSignature, ledger_crypto.DecryptionFailed or OutOfOrder, and then
+        leaves the store unchanged.
         """
         raw = ledger_format.decode_entry(entry)
         domain = ledger_format.decode_public_domain(raw.public_domain)
@@ -264,9 +264,10 @@ class Store:
         return AppliedEntry(txid, writes, is_signature, entry, private_pending)
 
     def apply_private(self, entry: bytes) -> None:
-        """Private recovery: decrypt an entry that was applied publicly before, and merge its private writes.
+        """Decrypt an entry whose public domain is already applied, and merge its private writes (private recovery).
 
-        Raises MalformedEntry if it is not the entry applied before, DecryptionFailed also if its secret is not known.
+        Raises MalformedEntry if it differs from the applied entry, and DecryptionFailed if its secret is wrong or
+        unknown.
         """
         raw = ledger_format.decode_entry(entry)
         domain = ledger_format.decode_public_domain(raw.public_domain)
@@ -290,7 +291,7 @@ class Store:
                 self._forget_before(table, row_key, self.compacted)
 
     def rows(self) -> Iterator[tuple[str, bytes, int, bytes]]:
-        """Every row there is now: table, key, seqno of its last write, value."""
+        """Yield every current row as (table, key, seqno of its last write, value)."""
         for name, table in sorted(self._tables.items()):
             for key, versions in sorted(table.rows.items()):
                 seqno, value = versions[-1]
@@ -303,9 +304,9 @@ class Store:
         return tuple(TxID(view, seqno) for seqno, view in self._views)
 
     def begin_at(self, signed: TxID, views: Sequence[TxID], leaves: Sequence[bytes]) -> None:
-        """Let a fresh store go on after the signature `signed`, which is committed; its rows follow by `put_row`.
+        """Start a new store at the committed signature `signed`. The caller then adds the rows with `put_row`.
 
-        `leaves` are those of the Merkle tree from seqno 1 on.
+        `leaves` are the leaves of the Merkle tree, starting at seqno 1.
         """
         self.current, self.compacted = signed, signed.seqno
         self._views = [(start.seqno, start.view) for start in views]
@@ -314,7 +315,7 @@ class Store:
             self.tree.append(leaf)
 
     def put_row(self, name: str, key: bytes, seqno: int, value: bytes) -> None:
-        """A row as it was at its last write, unless a later entry has written it since."""
+        """Restore a row that was last written at `seqno`. A value that a later entry wrote takes precedence."""
         table = self._tables.setdefault(name, _Table())
         table.last_write = max(table.last_write, seqno)
         versions = table.rows.setdefault(key, [])
@@ -345,7 +346,7 @@ class Store:
         self._rollbacks += 1
 
     def compact(self, seqno: int) -> None:
-        """Everything up to `seqno` is globally committed; older versions are forgotten."""
+        """Mark everything up to `seqno` as globally committed, and drop older versions."""
         seqno = min(seqno, self.current.seqno)
         for done in range(self.compacted + 1, seqno + 1):
             for name, key in self._touched.pop(done, ()):
@@ -353,14 +354,14 @@ class Store:
         self.compacted = max(self.compacted, seqno)
 
     def view_at(self, seqno: int) -> int | None:
-        """View of the entry at `seqno`; None if beyond the end or before the start."""
+        """Return the view of the entry at `seqno`, or None if `seqno` is out of range."""
         if not 1 <= seqno <= self.current.seqno:
             return None
         return self._views[bisect_right(self._views, seqno, key=lambda start: start[0]) - 1][1]
 
     @property
     def last_signed(self) -> TxID:
-        """TxID of the newest signature entry present (committed or not); (0, 0) if none."""
+        """The TxID of the newest signature, whether or not it is committed. It is (0, 0) if there is none."""
         return self._signatures[-1] if self._signatures else TxID(0, 0)
 
     def _written_since(self, table: str, seqno: int) -> bool:
@@ -418,7 +419,7 @@ def _at(versions: list[tuple[int, bytes | None]], seqno: int) -> tuple[int, byte
 def _changes(
     writes: Mapping[str, Mapping[bytes, bytes | None]],
 ) -> tuple[tuple[TableChanges, ...], tuple[TableChanges, ...]]:
-    """Public and private changes, ordered as CCF orders them: tables by name, keys by bytes."""
+    """Split the writes into public and private changes, in CCF's order: tables by name, and keys by bytes."""
     public: list[TableChanges] = []
     private: list[TableChanges] = []
     for name in sorted(writes):

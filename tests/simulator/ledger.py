@@ -1,4 +1,4 @@
-"""A node's ledger directory: CCF's host ledger over real files (CCF facts §4)."""
+"""A node's ledger directory, which implements CCF's host ledger on real files (CCF facts §4)."""
 
 from __future__ import annotations
 
@@ -17,23 +17,23 @@ _MAX_READ_CACHE_FILES = 5
 
 
 class LedgerError(Exception):
-    """The host ledger cannot go on; a CCF node ends with SIGABRT (134)."""
+    """A fatal error in the host ledger. A CCF node exits with SIGABRT (134)."""
 
 
 class NoEntry(LedgerError):
-    """No file holds the entry asked for ("Cannot find ledger file for seqno N")."""
+    """No file holds the requested entry ("Cannot find ledger file for seqno N")."""
 
 
 def is_empty(directory: Path) -> bool:
-    """True if a Start node may use `directory`: absent or without any file (else it exits 105)."""
+    """Return whether `directory` is absent or empty. Otherwise, a Start node exits with code 105."""
     return not directory.exists() or not any(directory.iterdir())
 
 
 class LedgerDirectory:
-    """The main directory, written and read, and read-only ones.
+    """The writable main directory, together with any read-only directories.
 
-    Opening does what a node does at its start (CCF facts §4.2): it may rename and cut files of the main directory, and
-    creates it if absent. Every method raises LedgerError where a CCF node would abort.
+    The constructor does what a node does at startup (CCF facts §4.2). It creates the main directory if necessary, and
+    may rename and truncate its files. Every method raises LedgerError where a CCF node would abort.
 
     File IO blocks, so a signature is in the file before the node sends or acknowledges it. From 7.0.15, a single CCF
     node can report a commit before it writes it, which is not simulated. The open chunk is never synced.
@@ -54,7 +54,7 @@ class LedgerDirectory:
         self._chunk_size = chunk_size
         self._file_mode = file_mode
         self._sync_committed = sync_committed
-        self._files: list[LedgerFile] = []  # not yet committed, or of a recovery; the last one is written
+        self._files: list[LedgerFile] = []  # Uncommitted files and recovery files. New entries go to the last one.
         self._read_cache: list[LedgerFile] = []
         self._last = 0
         self._committed = 0
@@ -71,7 +71,7 @@ class LedgerDirectory:
 
     @property
     def last(self) -> int:
-        """Seqno of the last entry the host counts; 0 if none."""
+        """The seqno that the host treats as its last entry, or 0 if there is none."""
         return self._last
 
     @property
@@ -81,24 +81,24 @@ class LedgerDirectory:
 
     @property
     def began_after(self) -> int:
-        """Seqno of the snapshot that this node joined from; 0 if it has all."""
+        """The seqno of the snapshot that this node joined from, or 0 if it has the whole ledger."""
         return self._began_after
 
     def committed_chunk(self, seqno: int) -> Path | None:
-        """The committed file of the main directory that holds an entry."""
+        """Return the committed file in the main directory that holds `seqno`, if there is one."""
         for path in sorted(self._directory.iterdir()):
             if path.name.endswith(COMMITTED) and _holds(path.name, seqno):
                 return path
         return None
 
     def read(self, seqno: int) -> bytes:
-        """One entry. Raises NoEntry."""
+        """Read one entry. Raises NoEntry."""
         return self.read_range(seqno, seqno)
 
     def read_range(self, first: int, last: int) -> bytes:
-        """The bytes of entries `first`..`last`, cut at the host's end and where a damaged file ends.
+        """Read entries `first`..`last`, stopping early at the end of the ledger or of a damaged file.
 
-        Raises NoEntry if there is none, and also if the file of any of them is missing or cannot be opened.
+        Raises NoEntry if there are no entries, or if the file for any of them is missing or cannot be opened.
         """
         last = min(last, self._last)
         data = []
@@ -122,13 +122,13 @@ class LedgerDirectory:
         return b"".join(data)
 
     def append(self, entry: bytes) -> None:
-        """Write the next entry, not a signature."""
+        """Write the next entry, which must not be a signature."""
         if entry_flags(entry) & EntryFlags.FORCE_CHUNK_AFTER:
             raise LedgerError("Ledger chunks cannot end in a non-committable transaction")
         self._write(entry)
 
     def append_signature(self, entry: bytes) -> None:
-        """Write the next entry, a signature, through to the file; ends the chunk if it is large or the flags say so."""
+        """Write and flush a signature. Close the chunk if it has reached the chunk size or the flags require it."""
         file = self._write(entry)
         file.flush()
         if entry_flags(entry) & EntryFlags.FORCE_CHUNK_AFTER or file.size >= self._chunk_size:
@@ -136,7 +136,7 @@ class LedgerDirectory:
             log.debug("Ledger chunk completed at %d", self._last)
 
     def commit(self, seqno: int) -> None:
-        """Everything up to `seqno` is committed: chunks that ended at or before it become ledger_a-b.committed."""
+        """Commit up to `seqno`. Chunks that end at or before it are renamed to ledger_a-b.committed."""
         if seqno <= self._committed or seqno > self._last:
             return
         begin = self._index_holding(self._committed or 1)
@@ -164,18 +164,18 @@ class LedgerDirectory:
         self._last = seqno
 
     def resume_at(self, seqno: int) -> None:
-        """Recover with a snapshot beyond the end: count from there; what is between stays a hole."""
+        """Continue a recovery from a snapshot beyond the end of the ledger. The entries in between stay missing."""
         if seqno > self._last:
             self._drop(list(self._files))
             self._last = self._committed = seqno
 
     def begin_recovery(self, seqno: int) -> None:
-        """Recover: truncate to the last signature `seqno`; from now on new chunks are *.recovery."""
+        """Truncate to the last signature, `seqno`, for a recovery. New chunks are then named *.recovery."""
         self.truncate(seqno)
         self._recovery_start = seqno
 
     def complete_recovery(self) -> None:
-        """The opening of the recovered service is globally committed: drop the .recovery suffixes, file by file."""
+        """Remove the .recovery suffixes one file at a time, after the opening of the service is globally committed."""
         log.info("Ledger complete recovery")
         for file in [file for file in self._files if file.recovery]:
             file.open_recovered()
@@ -184,10 +184,11 @@ class LedgerDirectory:
         self._recovery_start = None
 
     def begin_join(self, seqno: int, *, recovered_up_to: int = 0) -> None:
-        """Join: restart at `seqno` (0 without snapshot); later files are compared with what comes (CCF facts §4.3).
+        """Restart the ledger at `seqno` for a join. Without a snapshot, `seqno` is 0.
 
-        `recovered_up_to` is the last signature the service was recovered from while it is not open yet, else 0: chunks
-        that begin after it are *.recovery.
+        Existing files after `seqno` are compared with the entries that arrive (CCF facts §4.3). While a recovered
+        service is not open yet, `recovered_up_to` is the last signature that it recovered from, and chunks that begin
+        after it are named *.recovery. Otherwise it is 0.
         """
         for path in sorted(self._directory.iterdir()):
             if path.name.endswith(COMMITTED) and self._first_seqno(path) > seqno:
@@ -200,7 +201,7 @@ class LedgerDirectory:
         self._recovery_start = recovered_up_to or None
 
     def close(self) -> None:
-        """Close the files as the end of the process would: what was buffered is written."""
+        """Close the files and flush their buffers, as a normal process exit does."""
         for file in self._files + self._read_cache:
             file.close()
         self._files.clear()
@@ -293,8 +294,8 @@ class LedgerDirectory:
         return next((place for place, file in enumerate(self._files) if seqno <= file.last), len(self._files))
 
     def _file_to_read(self, seqno: int) -> LedgerFile | None:
-        # CCF takes the last written file that starts at or before the seqno, even one that ends before it: a stale file
-        # hides the committed ones after it (CCF facts §4.3).
+        # CCF uses the last writable file that starts at or before the seqno, even if that file ends before it. A stale
+        # file therefore hides the committed files after it (CCF facts §4.3).
         for file in reversed(self._files):
             if seqno >= file.start:
                 return file
@@ -315,7 +316,7 @@ class LedgerDirectory:
         return file
 
     def _committed_path(self, seqno: int) -> Path | None:
-        # Recovery chunks of this node are read too: its private recovery needs them.
+        # Include this node's recovery chunks, because its private recovery needs them.
         for directory in (self._directory, *self._read_only):
             unread: tuple[str, ...] = (IGNORED,) if directory is self._directory else (IGNORED, RECOVERY)
             for path in sorted(directory.iterdir()):

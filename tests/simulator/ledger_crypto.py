@@ -17,7 +17,7 @@ _COMMIT_SECRET_LABEL = b"Commit S"
 
 
 class DecryptionFailed(Exception):
-    """Wrong key, no key, or damaged ciphertext."""
+    """The key is wrong or missing, or the ciphertext is damaged."""
 
 
 def new_key() -> bytes:
@@ -33,7 +33,7 @@ class LedgerSecrets:
         self._versions: list[int] = []
 
     def add(self, version: int, key: bytes) -> None:
-        """Use `key` from seqno `version` on. The same again is fine; another key for that version raises ValueError."""
+        """Use `key` from seqno `version` onward. Raise ValueError if that version already has a different key."""
         if self._keys.setdefault(version, key) != key:
             raise ValueError(f"another ledger secret is in use from {version} on")
         self._versions = sorted(self._keys)
@@ -47,29 +47,29 @@ class LedgerSecrets:
 
     @property
     def latest(self) -> tuple[int, bytes]:
-        """Highest version and its key; raises LookupError if none is known."""
+        """The highest version and its key. Raises LookupError if there are no secrets."""
         if not self._versions:
             raise LookupError("no ledger secret")
         return self._versions[-1], self._keys[self._versions[-1]]
 
     def items(self) -> Iterator[tuple[int, bytes]]:
-        """(version, key), lowest version first."""
+        """Return (version, key) pairs, lowest version first."""
         return iter([(version, self._keys[version]) for version in self._versions])
 
     def rollback(self, seqno: int) -> None:
-        """Forget every secret that would begin after `seqno` + 1, but never the only one."""
+        """Drop every secret that begins after `seqno` + 1, but always keep at least one."""
         while len(self._versions) > 1 and self._versions[-1] > seqno + 1:
             del self._keys[self._versions.pop()]
 
 
 def seal(key: bytes, iv: bytes, plain: bytes, authenticated: bytes) -> tuple[bytes, bytes]:
-    """(16-byte tag, ciphertext as long as `plain`)."""
+    """Encrypt `plain`. Return the 16-byte tag and a ciphertext of the same length as `plain`."""
     sealed = _cipher(key).encrypt(iv, plain, authenticated)
     return sealed[-GCM_TAG_SIZE:], sealed[:-GCM_TAG_SIZE]
 
 
 def open_sealed(key: bytes, iv: bytes, tag: bytes, cipher: bytes, authenticated: bytes) -> bytes:
-    """Raises DecryptionFailed."""
+    """Decrypt the output of `seal`. Raises DecryptionFailed."""
     try:
         return _cipher(key).decrypt(iv, cipher + tag, authenticated)
     except InvalidTag as error:
@@ -77,10 +77,10 @@ def open_sealed(key: bytes, iv: bytes, tag: bytes, cipher: bytes, authenticated:
 
 
 def wrap(key: bytes, secret: bytes) -> bytes:
-    """Encrypt a secret under another, in CCF's form: tag (16), IV (12, random), ciphertext.
+    """Encrypt a secret with another, in CCF's format: a 16-byte tag, a random 12-byte IV and the ciphertext.
 
-    For the previous ledger secret in public:ccf.internal.historical_encrypted_ledger_secret and for the latest secret
-    under the wrapping key that the members' shares rebuild.
+    CCF uses this for the previous ledger secret in public:ccf.internal.historical_encrypted_ledger_secret. It also
+    wraps the latest secret with the key that the members' shares rebuild.
     """
     iv = os.urandom(GCM_IV_SIZE)
     tag, cipher = seal(key, iv, secret, b"")
@@ -88,7 +88,7 @@ def wrap(key: bytes, secret: bytes) -> bytes:
 
 
 def unwrap(key: bytes, wrapped: bytes) -> bytes:
-    """Raises DecryptionFailed."""
+    """Decrypt the output of `wrap`. Raises DecryptionFailed."""
     start = GCM_TAG_SIZE + GCM_IV_SIZE
     if len(wrapped) < start:
         raise DecryptionFailed(f"{len(wrapped)} bytes are no wrapped secret")
@@ -96,7 +96,7 @@ def unwrap(key: bytes, wrapped: bytes) -> bytes:
 
 
 def commit_evidence(key: bytes, txid: str) -> str:
-    """The text "ce:<view>.<seqno>:<hex>" that only a holder of ledger secret `key` can make; receipts reveal it."""
+    """Return "ce:<view>.<seqno>:<hex>". Only a holder of the ledger secret can compute it, and receipts reveal it."""
     nonce = hmac.digest(_commit_secret(key), txid.encode(), "sha256")
     return f"ce:{txid}:{nonce.hex()}"
 

@@ -1,4 +1,4 @@
-"""One chunk file of a ledger, read, written, cut and renamed as CCF does it (CCF facts §4.1, §4.2)."""
+"""Reads, writes, truncates and renames one ledger chunk file as CCF does (CCF facts §4.1, §4.2)."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ class LedgerFileError(Exception):
 
 
 def first_seqno(name: str) -> int:
-    """Seqno a file begins with by its name; raises LedgerFileError if the name tells none."""
+    """Return the first seqno in a file name. Raise LedgerFileError if the name has none."""
     return _number(name, "_")
 
 
 def last_seqno(name: str) -> int | None:
-    """Seqno a file ends with by its name; None if the name has no end; raises LedgerFileError if it cannot be read."""
+    """Return the last seqno in a file name, or None if it has none. Raise LedgerFileError if it is malformed."""
     return _number(name, "-") if "-" in name else None
 
 
@@ -42,9 +42,9 @@ def _number(name: str, delimiter: str) -> int:
 
 
 class LedgerFile:
-    """A file open for reading or writing.
+    """A chunk file that is open for reading or writing.
 
-    Entries are buffered by the process until a signature, the next write or a read pushes them to the file.
+    The process buffers entries until a signature, the next write or a read flushes them to the file.
     """
 
     def __init__(self, path: Path, stream: BinaryIO, start: int) -> None:
@@ -60,7 +60,7 @@ class LedgerFile:
 
     @classmethod
     def create(cls, path: Path, start: int, mode: int = files.ANYBODY) -> LedgerFile:
-        """A new file; raises LedgerFileError if there is one of that name."""
+        """Create a file. Raise LedgerFileError if it already exists."""
         try:
             file = cls(path, files.create(path, mode), start)
         except FileExistsError as error:
@@ -70,17 +70,17 @@ class LedgerFile:
 
     @classmethod
     def open_to_write(cls, path: Path) -> LedgerFile:
-        """Read what the file holds; a torn entry at its end is left out. Raises LedgerFileError, OSError."""
+        """Open the file and index its entries, ignoring a torn entry at the end. Raises LedgerFileError or OSError."""
         return cls._opened(path, path.open("r+b"))
 
     @classmethod
     def open_to_read(cls, path: Path) -> LedgerFile:
-        """As `open_to_write`, for files that may be on a read-only file system."""
+        """Like `open_to_write`, but the file can be on a read-only file system."""
         return cls._opened(path, path.open("rb"))
 
     @classmethod
     def open_to_replay(cls, path: Path) -> LedgerFile:
-        """Begin at the file's start again: what is written is first compared with what is there (CCF facts §4.3)."""
+        """Open the file at its start. Each write is first compared with the existing content (CCF facts §4.3)."""
         file = cls(path, path.open("r+b"), first_seqno(path.name))
         file._replaying = True
         return file
@@ -134,7 +134,7 @@ class LedgerFile:
 
     @property
     def last(self) -> int:
-        """Seqno of the last entry; `start` - 1 if there is none."""
+        """The seqno of the last entry, or `start` - 1 if the file is empty."""
         return self.start + len(self._positions) - 1
 
     @property
@@ -143,7 +143,7 @@ class LedgerFile:
         return self._end
 
     def read(self, first: int, last: int) -> bytes | None:
-        """The bytes of entries `first`..`last`; None unless the file holds them all."""
+        """Return the bytes of entries `first`..`last`, or None if any of them is not in this file."""
         if first < self.start or last > self.last or last < first:
             log.error("Cannot find entries: %d - %d in ledger file %s", first, last, self.path.name)
             return None
@@ -156,7 +156,7 @@ class LedgerFile:
         return data
 
     def write(self, entry: bytes) -> bool:
-        """Append an entry; True if the file held another one in its place, which was cut off with all that follows."""
+        """Append an entry. Return True if it replaced a different entry, which also removes all later ones."""
         diverged = False
         if self._replaying:
             self._stream.seek(self._end)
@@ -175,11 +175,14 @@ class LedgerFile:
         self._stream.flush()
 
     def cut_torn_end(self) -> bool:
-        """Remove what follows the last whole entry; True if no entry was left and the file is gone."""
+        """Remove the bytes after the last complete entry. Return True if the file became empty and was deleted."""
         return self.truncate(self.last)
 
     def truncate(self, seqno: int) -> bool:
-        """Remove the entries after `seqno`; True if none is left and the file is gone. Committed files stay as is."""
+        """Remove the entries after `seqno`.
+
+        Return True if the file became empty and was deleted. A committed file never changes.
+        """
         if self.committed or seqno < self.start - 1 or (self.complete and seqno >= self.last):
             return False
         if seqno == self.start - 1:
@@ -213,7 +216,10 @@ class LedgerFile:
         self.complete = True
 
     def commit(self, seqno: int, *, sync: bool = False) -> bool:
-        """Take the committed name if complete and ending at `seqno`; True if done with (not so while in recovery)."""
+        """Give the file its committed name if it is complete and ends at `seqno`.
+
+        Return True if it was renamed and the caller can close it. A recovery file stays open.
+        """
         if not self.complete or self.committed or seqno != self.last:
             return False
         self._stream.flush()

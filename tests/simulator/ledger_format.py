@@ -1,9 +1,14 @@
-"""The bytes of a ledger: entries and chunk files, exactly as CCF writes them (CCF facts §4.1).
+"""The binary format of ledger entries and chunk files, exactly as CCF writes them (CCF facts §4.1).
 
-An entry is an 8-byte header (version, flags, 48-bit size), a GCM header (16-byte tag, 12-byte IV made of seqno and
-view), the size of the public domain, the public domain (clear text, authenticated) and the private domain (encrypted).
-A chunk file is an 8-byte offset of its position table (0 while incomplete), entries, and the table of 32-bit entry
-positions. All numbers are little-endian.
+An entry consists of:
+- an 8-byte header (version, flags and a 48-bit size)
+- a GCM header (a 16-byte tag, and a 12-byte IV built from the seqno and the view)
+- the size of the public domain
+- the public domain (authenticated clear text)
+- the private domain (encrypted)
+
+A chunk file consists of the 8-byte offset of its position table (0 while the file is incomplete), the entries, and the
+table of 32-bit entry positions. All numbers are little-endian.
 """
 
 from __future__ import annotations
@@ -34,7 +39,7 @@ _PUBLIC_START = struct.Struct("<BQ")
 
 
 class MalformedEntry(Exception):
-    """The bytes are no ledger entry, or what they say of themselves does not fit."""
+    """The bytes are not a ledger entry, or the entry's fields are inconsistent."""
 
 
 class EntryType(IntEnum):
@@ -63,7 +68,7 @@ class TableChanges:
 
 @dataclass(frozen=True)
 class PublicDomain:
-    """What an entry says in clear. Digests are as long as SHA-256; the current CCF always writes both."""
+    """The unencrypted part of an entry. Both digests have the length of SHA-256, and current CCF always writes both."""
 
     seqno: int
     claims_digest: bytes
@@ -74,7 +79,7 @@ class PublicDomain:
 
 @dataclass(frozen=True)
 class RawEntry:
-    """An entry taken apart as far as it can be without a key."""
+    """An entry, decoded as far as is possible without a key."""
 
     flags: EntryFlags
     gcm_tag: bytes
@@ -99,7 +104,7 @@ def gcm_iv(view: int, seqno: int) -> bytes:
 
 
 def encode_tables(tables: Iterable[TableChanges]) -> bytes:
-    """The serialised tables of a domain; a private domain is just this, encrypted."""
+    """Serialise the tables of a domain. A private domain consists only of these bytes, encrypted."""
     parts: list[bytes] = []
     for table in tables:
         parts.append(_sized(table.name.encode()))
@@ -113,7 +118,7 @@ def encode_tables(tables: Iterable[TableChanges]) -> bytes:
 
 
 def decode_tables(data: bytes) -> tuple[TableChanges, ...]:
-    """Raises MalformedEntry."""
+    """Decode the output of `encode_tables`. Raises MalformedEntry."""
     reader = _Reader(data)
     tables = []
     while not reader.at_end:
@@ -134,7 +139,7 @@ def encode_public_domain(domain: PublicDomain) -> bytes:
 
 
 def decode_public_domain(data: bytes) -> PublicDomain:
-    """Raises MalformedEntry, also for the entry types of CCF before 2.0."""
+    """Raise MalformedEntry for invalid bytes, and for the entry types of CCF before 2.0."""
     reader = _Reader(data)
     kind, seqno = reader.unpack(_PUBLIC_START)
     if kind != EntryType.WRITE_SET_WITH_COMMIT_EVIDENCE_AND_CLAIMS:
@@ -166,7 +171,7 @@ def encode_entry(entry: RawEntry) -> bytes:
 
 
 def decode_entry(raw: bytes) -> RawEntry:
-    """Take exactly one entry apart; raises MalformedEntry (version, sizes)."""
+    """Decode exactly one entry. Raise MalformedEntry if its version or its sizes are wrong."""
     if entry_size(raw) != len(raw):
         raise MalformedEntry(f"entry of {len(raw)} bytes says it has {entry_size(raw)}")
     if raw[0] != FORMAT_VERSION:
@@ -179,7 +184,7 @@ def decode_entry(raw: bytes) -> RawEntry:
 
 
 def entry_size(header: bytes) -> int:
-    """Size in bytes of the whole entry (header included) that begins with these bytes; raises MalformedEntry."""
+    """Return the size in bytes, including the header, of the entry that starts with `header`. Raises MalformedEntry."""
     if len(header) < ENTRY_HEADER_SIZE:
         raise MalformedEntry("no whole entry header")
     return ENTRY_HEADER_SIZE + int.from_bytes(header[2:ENTRY_HEADER_SIZE], "little")
@@ -190,7 +195,7 @@ def entry_flags(raw: bytes) -> EntryFlags:
 
 
 def split_entries(data: bytes) -> Iterator[bytes]:
-    """The entries in `data`, in order, by the sizes they say; raises MalformedEntry where one is torn."""
+    """Split `data` into entries by the sizes in their headers. Raise MalformedEntry at a torn entry."""
     position = 0
     while position < len(data):
         end = position + entry_size(data[position : position + ENTRY_HEADER_SIZE])

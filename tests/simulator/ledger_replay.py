@@ -1,4 +1,4 @@
-"""Reading a ledger back into a store: the public replay of `Recover`, and private recovery (CCF facts §4.3, §8.2)."""
+"""Replays a ledger into a store, for the public replay of `Recover` and private recovery (CCF facts §4.3, §8.2)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from simulator.merkle import BadSignature
 log = logging.getLogger(__name__)
 
 BATCH_SIZE = 100
-"""Entries CCF asks its host for at once. A missing file loses the whole batch that touches it."""
+"""How many entries CCF requests from its host in one read. If a file is missing, the whole batch fails."""
 STARTING_VIEW_CHANGE = 2
 
 
@@ -33,10 +33,11 @@ class RecoveredPoint:
 
 
 class PublicReplay:
-    """A `Recover` node's reading of its ledger, batch by batch.
+    """Replays the public ledger in batches, as a `Recover` node does.
 
-    `store` must be fresh and know no ledger secrets; it is compacted at each signature, and `store.last_signed` may be
-    read between steps. `on_applied` is told of every entry applied, also of those that `finish` rolls back again.
+    `store` must be new and have no ledger secrets. It is compacted at each signature, and you can read
+    `store.last_signed` between steps. `on_applied` receives every applied entry, including those that `finish` later
+    rolls back.
     """
 
     def __init__(
@@ -69,9 +70,9 @@ class PublicReplay:
         return True
 
     def finish(self) -> RecoveredPoint:
-        """Cut store and ledger back to the last signature; the ledger writes *.recovery chunks from now on.
+        """Truncate the store and the ledger to the last signature. The ledger then writes *.recovery chunks.
 
-        Raises LedgerError if no signature was found: a node aborts.
+        Raises LedgerError if there is no signature, because a CCF node aborts in that case.
         """
         signed = self._store.last_signed
         if not signed.seqno:
@@ -83,7 +84,7 @@ class PublicReplay:
 
 
 def replay_public(ledger: LedgerDirectory, store: Store) -> RecoveredPoint:
-    """The whole public replay at once; see PublicReplay."""
+    """Run a PublicReplay to its end."""
     replay = PublicReplay(ledger, store)
     while replay.step():
         pass
@@ -91,11 +92,11 @@ def replay_public(ledger: LedgerDirectory, store: Store) -> RecoveredPoint:
 
 
 def replay_private(ledger: LedgerDirectory, store: Store, target: int, *, after: int = 0) -> Iterator[int]:
-    """Private recovery: merge the private writes of the entries up to `target`, those `after` a snapshot's; the old
-    secrets are in `store.secrets` by now.
+    """Merge the private writes of the entries from `after` + 1 to `target` (private recovery).
 
-    Yields the last recovered seqno after each batch. Raises LedgerError where a node aborts: the host's ledger is
-    not the one that was replayed publicly, or a secret is wrong.
+    `after` is the seqno of the snapshot, if any. `store.secrets` must already hold the old secrets. Yields the last
+    recovered seqno after each batch. Raises LedgerError where a node aborts: if the ledger differs from the one in the
+    public replay, or if a secret is wrong.
     """
     seqno = after
     while seqno < target:

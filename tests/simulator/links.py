@@ -1,4 +1,4 @@
-"""A node's links to others, which a test can cut: what goes over a cut link is lost, as in a partition."""
+"""A node's links to other nodes. A test can cut a link to drop its messages, as a network partition does."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ from simulator.transport import ForwardFailed, Transport
 
 
 class Links:
-    """`cut` holds ids of nodes that this one neither hears nor reaches; both ends must cut for a whole partition."""
+    """`cut` holds the IDs of nodes that this node cannot send to or receive from.
+
+    For a full partition, cut the link at both ends.
+    """
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
@@ -23,7 +26,7 @@ class Links:
             self._transport.send(to, payload)
 
     async def forward(self, to: str, request: bytes, *, within: float) -> bytes:
-        """Raises ForwardFailed."""
+        """Forward a request unless the link is cut. Raises ForwardFailed."""
         if to in self.cut:
             raise ForwardFailed(f"{to} is cut off")
         return await self._transport.forward(to, request, within=within)

@@ -1,4 +1,4 @@
-"""CCF's Merkle tree over the ledger and the signature transactions made from it."""
+"""CCF's Merkle tree over the ledger, and the signature transactions that sign its root."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _ROOT_IS_THE_DIGEST = ec.ECDSA(Prehashed(hashes.SHA256()))
 
 
 class BadSignature(Exception):
-    """A signature transaction whose root is not that of the entries before it, or whose signature does not verify."""
+    """The signed root does not match the earlier entries, or the signature does not verify."""
 
 
 class ProofStep(NamedTuple):
@@ -40,13 +40,13 @@ class ProofStep(NamedTuple):
 
 
 class MerkleTree:
-    """Leaves are numbered by seqno; leaf 0 is CCF's all-zero first leaf, present from the start.
+    """A Merkle tree whose leaves are numbered by seqno. Leaf 0 is CCF's all-zero first leaf, and is always present.
 
-    Appending costs amortised constant time, a root or a proof logarithmic time.
+    Appending takes amortised constant time. Computing a root or a proof takes logarithmic time.
     """
 
     def __init__(self) -> None:
-        # _levels[k][i] is the hash over the leaves i * 2^k .. (i + 1) * 2^k - 1, whole subtrees only.
+        # _levels[k][i] is the hash over the leaves i * 2^k .. (i + 1) * 2^k - 1. Only complete subtrees are stored.
         self._levels: list[list[bytes]] = [[_FIRST_LEAF]]
 
     def append(self, leaf: bytes) -> None:
@@ -64,11 +64,11 @@ class MerkleTree:
 
     @property
     def size(self) -> int:
-        """Number of leaves, leaf 0 included: the seqno of the next leaf."""
+        """The number of leaves, including leaf 0. This is also the seqno of the next leaf."""
         return len(self._levels[0])
 
     def leaf(self, seqno: int) -> bytes:
-        """Raises IndexError if it is not there."""
+        """Raise IndexError if the tree has no leaf at `seqno`."""
         return self._levels[0][seqno]
 
     def root(self, size: int | None = None) -> bytes:
@@ -95,7 +95,7 @@ class MerkleTree:
         return tuple(steps)
 
     def serialise(self, first: int) -> bytes:
-        """Leaves `first`.. and the hashes of what precedes them, in the form of public:ccf.internal.tree."""
+        """Serialise the leaves from `first` onward and the hashes of earlier ones, as in public:ccf.internal.tree."""
         leaves = self._levels[0][first:]
         counts = len(leaves).to_bytes(8, "big") + first.to_bytes(8, "big")
         return counts + b"".join(leaves) + b"".join(reversed(self._whole_subtrees(0, first)))
@@ -108,7 +108,10 @@ class MerkleTree:
         return root
 
     def _whole_subtrees(self, start: int, width: int) -> list[bytes]:
-        """The largest whole subtrees over `width` leaves from `start`, itself a multiple of a larger power of two."""
+        """Return the roots of the largest complete subtrees that cover `width` leaves from `start`.
+
+        `start` must be a multiple of a power of two that is at least `width`.
+        """
         nodes = []
         for level in range(width.bit_length() - 1, -1, -1):
             if width & (1 << level):
@@ -118,7 +121,7 @@ class MerkleTree:
 
 
 class SignMode(Enum):
-    """Whose signatures a signature transaction holds. Before 6.0 only nodes sign; from 7.0.0 on applications choose."""
+    """Which keys sign a signature transaction. Before 6.0, only nodes sign. From 7.0.0, the application chooses."""
 
     NODE = "node"
     DUAL = "dual"
@@ -126,7 +129,7 @@ class SignMode(Enum):
 
 
 class Signer(NamedTuple):
-    """Who signs: the node's id, key and current certificate; the service's key, which makes the COSE signature."""
+    """The node's ID, key and current certificate, and the service key that creates the COSE signature."""
 
     node_id: str
     node_key: ec.EllipticCurvePrivateKey
@@ -140,7 +143,10 @@ class Signer(NamedTuple):
 def signature_writes(
     tree: MerkleTree, view: int, signer: Signer, *, previous_signature: int
 ) -> dict[str, dict[bytes, bytes | None]]:
-    """The writes of the signature transaction at `tree.size`; `previous_signature` is the seqno of the last, or 0."""
+    """Return the writes of the signature transaction at `tree.size`.
+
+    `previous_signature` is the seqno of the last signature, or 0.
+    """
     root = tree.root()
     seqno = tree.size
     row = {
@@ -165,7 +171,7 @@ def signature_writes(
 
 
 def verify_cose_signature(tree: MerkleTree, value: bytes, txid: str, service_certificate: str) -> None:
-    """Check a row of public:ccf.internal.cose_signatures, of the entry `txid`, in the same way; raises BadSignature."""
+    """Like `verify_signature`, for the public:ccf.internal.cose_signatures row of `txid`. Raises BadSignature."""
     try:
         signed = root_signature.read(base64.b64decode(json.loads(value)))
         key = _public_key(service_certificate)

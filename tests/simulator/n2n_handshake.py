@@ -1,12 +1,12 @@
-"""How two nodes of a service prove to each other who they are, before either listens to the other.
+"""The handshake in which two nodes of a service authenticate each other before they exchange messages.
 
     caller -> callee   hello
     callee -> caller   hello, proof over both hellos
     caller -> callee   proof over both hellos
 
-A hello names a node's certificate, its published address and a fresh nonce. The node id is the fingerprint of the
-certificate's key; the certificate must be endorsed by the service; a proof is a signature with the certificate's key.
-Expired certificates are no obstacle (CCF facts §7.4).
+A hello contains the node's certificate, its published address and a fresh nonce. The node ID is the fingerprint of the
+certificate's key. The service must have endorsed the certificate. A proof is a signature with the certificate's key.
+Expired certificates are accepted (CCF facts §7.4).
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ Side = Literal["caller", "callee"]
 
 
 class NotProven(Exception):
-    """The other side is no node of this service, or not the one it says, or this node cannot prove itself yet."""
+    """The peer is not in this service or is not the node that it claims to be, or this node has no credentials yet."""
 
 
 @dataclass
 class Credentials:
-    """What a node proves itself with, and checks others against. May change while channels are open."""
+    """The credentials with which a node authenticates itself and others. They can change while channels are open."""
 
     key: KeyPair  # the node's id is its fingerprint
     certificate: str | None = None  # PEM, endorsed by the service; no channel opens before the node has it
@@ -43,7 +43,7 @@ class Credentials:
 
 @dataclass(frozen=True)
 class Peer:
-    """Whom a hello tells of: proven only once its proof is checked."""
+    """The node that a hello describes. It is authenticated only after its proof is checked."""
 
     node_id: str
     address: str  # published "host:port"
@@ -51,7 +51,7 @@ class Peer:
 
 
 def hello(credentials: Credentials, published: str) -> bytes:
-    """Raises NotProven if the node has no endorsed certificate yet."""
+    """Build a hello. Raise NotProven if the node has no endorsed certificate yet."""
     if credentials.certificate is None:
         raise NotProven("no endorsed certificate yet")
     fields = {"certificate": credentials.certificate, "address": published, "nonce": secrets.token_hex(32)}
@@ -59,7 +59,7 @@ def hello(credentials: Credentials, published: str) -> bytes:
 
 
 def read_hello(raw: bytes, credentials: Credentials) -> Peer:
-    """Raises NotProven if the certificate is not of this node's service."""
+    """Parse a hello. Raise NotProven if this node's service did not endorse its certificate."""
     if credentials.service_key is None:
         raise NotProven("the service is not known yet")
     try:
@@ -85,7 +85,7 @@ def prove(key: KeyPair, side: Side, caller_hello: bytes, callee_hello: bytes) ->
 
 
 def check_proof(peer: Peer, side: Side, caller_hello: bytes, callee_hello: bytes, proof: bytes) -> None:
-    """Raises NotProven."""
+    """Raise NotProven unless the peer's key signed both hellos."""
     try:
         peer.key.verify(proof, _transcript(side, caller_hello, callee_hello), ec.ECDSA(hashes.SHA256()))
     except InvalidSignature as error:

@@ -1,4 +1,4 @@
-"""A CCF node, simulated: one `SimulatedNode` is one node process; many can live in one event loop."""
+"""A simulated CCF node. One `SimulatedNode` stands for one node process, and many can share an event loop."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ from simulator.versions import Behaviour
 
 
 class SimulatedNode:
-    """`await start()`, then `await wait()` for its end; `stop()` ends it cleanly, `kill()` as SIGKILL would.
+    """Call `await start()`, then `await wait()` for the exit. `stop()` exits cleanly, and `kill()` acts like SIGKILL.
 
-    `start` raises NodeExit if the node ends at once. Faults never come from anywhere but `faults`.
+    `start` raises NodeExit if the node exits during startup. `faults` is the only source of injected faults.
     """
 
     def __init__(self, config: Config, *, faults: Faults | None = None, random: Random | None = None) -> None:
@@ -71,7 +71,7 @@ class SimulatedNode:
         self._ended = False
         self._closing: asyncio.Future[None] | None = None
 
-    # Life.
+    # Lifecycle.
 
     async def start(self) -> None:
         self._exit = asyncio.get_running_loop().create_future()
@@ -85,12 +85,12 @@ class SimulatedNode:
             raise abort(str(error)) from error
 
     async def wait(self) -> NodeExit:
-        """How the node ended (code 0 after `stop`)."""
+        """Wait for the node to exit, and return the reason. The exit code is 0 after `stop`."""
         assert self._exit is not None
         return await asyncio.shield(self._exit)
 
     async def stop(self) -> None:
-        """As SIGTERM does."""
+        """Shut down cleanly, as on SIGTERM."""
         if self._ended:
             return
         self.log("Shutting down enclave gracefully...")
@@ -102,14 +102,14 @@ class SimulatedNode:
         self._finish(NodeExit(0, "stopped"))
 
     def kill(self) -> None:
-        """As SIGKILL does: nothing more is written, sent or answered."""
+        """Stop immediately, as on SIGKILL. The node writes, sends and answers nothing more."""
         self._end()
         if self._transport is not None:
             self._closing = asyncio.ensure_future(self._transport.stop())
         self._finish(NodeExit(137, "killed"))
 
     def fail(self, error: BaseException) -> None:
-        """End because of an error that CCF does not survive."""
+        """Exit because of an error that is fatal in CCF."""
         if isinstance(error, NodeExit):
             reason = error
         elif isinstance(error, LedgerError):
@@ -126,30 +126,30 @@ class SimulatedNode:
         self.kill()
 
     def give_stop_notice(self) -> None:
-        """As the first SIGTERM does with `ignore_first_sigterm`."""
+        """Act as on the first SIGTERM when `ignore_first_sigterm` is set."""
         self.stop_notice = True
         if self.consensus is not None and self.config.build.has(Behaviour.STOP_NOTICE_HANDS_OVER):
             self.consensus.hand_over()
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run in the background; an error ends the node."""
+        """Run `work` in the background. If it raises an exception, the node exits."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._task_done)
 
     def address(self, interface: str) -> str:
-        """Where the interface really listens."""
+        """Return the address that the interface is actually bound to."""
         return str(self._listeners[interface].address)
 
     def close_interface(self, interface: str) -> Address:
-        """Listen no more there, as if the interface hung or another had taken its address; where that was."""
+        """Stop listening, as if the interface hung or another process took its address. Return that address."""
         listener = self._listeners[interface]
         address = listener.address
         listener.close()
         return address
 
     def open_interface(self, interface: str) -> None:
-        """Listen again where it listened before `close_interface`."""
+        """Reopen an interface that `close_interface` closed."""
         listener = self._listeners[interface] = self._listener(self.config.interfaces[interface])
         listener.open()
         listener.start()
@@ -288,7 +288,7 @@ class SimulatedNode:
             return Response.error(500, "InternalError", f"Exception thrown: {error}")
 
     def _identify(self) -> None:
-        """Make what proves and describes this node."""
+        """Create the node's certificate, its signing request and the description that it sends to a service."""
         certificate = self.config.node_certificate
         names = certificate.alt_names or tuple(_alt_name(one.published) for one in self.config.interfaces.values())
         self._alt_names = tuple(dict.fromkeys(names))
@@ -320,10 +320,10 @@ class SimulatedNode:
         with files.dumping(path, text, self.config.build):
             files.write(path, text, self.config.file_mode)
 
-    # What startup does.
+    # Called by the `startup` module.
 
     def adopt(self, service: ServiceIdentity, endorsed: str) -> None:
-        """Be of this service from now on; `endorsed` is the certificate it gave this node."""
+        """Become part of `service`. `endorsed` is the certificate that the service issued to this node."""
         self.replica.service = service
         self._credentials.service_key = service.key.public_der
         self._credentials.certificate = endorsed
@@ -395,7 +395,7 @@ class SimulatedNode:
 
     @property
     def startup_seqno(self) -> int:
-        """Of the snapshot it started from; 0 without one."""
+        """The seqno of the snapshot that the node started from, or 0 if there was none."""
         return 0 if self.started_from is None else self.started_from.txid.seqno
 
     def can_write(self) -> bool:

@@ -1,4 +1,4 @@
-"""The `/node` frontend: what a node says about itself and its service (CCF facts §1)."""
+"""The `/node` frontend, where a node reports on itself and its service (CCF facts §1)."""
 
 from __future__ import annotations
 
@@ -298,7 +298,7 @@ def _committed_transaction(call: Call) -> TxID:
 
 def _insist_on_identity(call: Call, txid: TxID) -> None:
     service = read_json(call.node.store.begin(), SERVICE_INFO)
-    with suppress(LedgerError):  # a hole in the ledger makes receipts wait, as ever
+    with suppress(LedgerError):  # with a gap in the ledger, the receipt is reported as not available yet
         if call.node.identity_history.lacks(call.node.ledger, service, txid.seqno):
             raise Refused(500, "InternalError", f"The identity of the service of {txid} cannot be fetched.")
 
@@ -309,8 +309,10 @@ def _not_available(txid: TxID) -> Response:
 
 
 def _has_chain_of_secrets(call: Call) -> bool:
-    """Without an entry that holds a ledger secret a node answers for no transaction, new ones included (CCF facts
-    §14.1)."""
+    """Return whether every entry that holds a ledger secret is readable.
+
+    If one is missing, a node serves no receipts, even for new transactions (CCF facts §14.1).
+    """
     try:
         for seqno in call.node.replica.secrets_history.seqnos:
             call.node.ledger.read(seqno)
@@ -411,7 +413,7 @@ _OF_SOME_VERSIONS: dict[Behaviour, dict[tuple[str, str], Endpoint]] = {
 
 
 def _endpoints(node: NodeView) -> dict[tuple[str, str], Endpoint]:
-    """Those of the version that is asked."""
+    """Return the endpoints of the node's CCF version."""
     build = node.config.build
     known = dict(_ENDPOINTS)
     for behaviour, endpoints in _OF_SOME_VERSIONS.items():
@@ -424,12 +426,12 @@ def _endpoints(node: NodeView) -> dict[tuple[str, str], Endpoint]:
 
 
 def is_write(request: Request) -> bool:
-    """True if only the primary can answer; joins find the primary by themselves."""
+    """Return whether only the primary can answer. The join endpoint does its own redirection."""
     return request.method == "DELETE" or request.path == _CREATE_SNAPSHOT
 
 
 def handle(call: Call) -> Response:
-    """Answer a request under `/node`; its transaction is to be applied if `call.keep_writes`."""
+    """Answer a request under `/node`. The caller applies the transaction if `call.keep_writes` is set."""
     endpoint = _find(call)
     try:
         return endpoint(call)
@@ -438,7 +440,7 @@ def handle(call: Call) -> Response:
 
 
 def declared_path(node: NodeView, request: Request) -> str | None:
-    """The path of the endpoint that would answer, with the names of its parameters; None if there is none."""
+    """Return the path template of the matching endpoint, with its parameter names, or None if none matches."""
     route = _routes(node, request.path).get(request.method)
     return route.declared if route is not None else None
 
@@ -450,7 +452,7 @@ class _Route(NamedTuple):
 
 
 def _routes(node: NodeView, path: str) -> dict[str, _Route]:
-    """By method; a literal path comes before one with a parameter."""
+    """Return the routes that match `path`, by method. A literal path takes precedence over one with a parameter."""
     fitting: dict[str, _Route] = {}
     for (verb, declared), endpoint in sorted(_endpoints(node).items(), key=lambda one: "{" in one[0][1]):
         match = _pattern(declared).fullmatch(path)

@@ -1,4 +1,4 @@
-"""One request under `/node`, and what its answer needs of the node (CCF facts §1)."""
+"""A request under `/node`, and what the endpoints need from the node (CCF facts §1)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from simulator.replica import Replica
 
 
 class ConsensusView(Protocol):
-    """What the answers need of consensus."""
+    """What the endpoints need from consensus."""
 
     @property
     def view(self) -> int: ...
@@ -31,7 +31,7 @@ class ConsensusView(Protocol):
     def committed(self) -> TxID: ...
 
     def configuration(self) -> Mapping[str, str]:
-        """The latest one: node id -> node-to-node address."""
+        """Return the latest configuration, which maps node IDs to node-to-node addresses."""
         ...
 
     def view_history(self) -> Sequence[TxID]:
@@ -39,14 +39,14 @@ class ConsensusView(Protocol):
         ...
 
     def details(self) -> Mapping[str, Any]:
-        """As in `/node/consensus`, under "details"."""
+        """Return the "details" object of `/node/consensus`."""
         ...
 
     def snapshot_at_next_signature(self) -> None: ...
 
 
 class NodeView(joining.Host, Protocol):
-    """What the answers need of the node."""
+    """What the endpoints need from the node."""
 
     node_id: str
     config: Config
@@ -76,7 +76,7 @@ class NodeView(joining.Host, Protocol):
 
 
 class Refused(Exception):
-    """Ends the work on an answer; `response` is the answer."""
+    """Stops an endpoint. `response` is the error to send."""
 
     def __init__(self, status: int, code: str, message: str) -> None:
         super().__init__(message)
@@ -84,14 +84,14 @@ class Refused(Exception):
 
     @classmethod
     def without_reason(cls, status: int) -> Refused:
-        """With nothing but a status."""
+        """Build a refusal that has a status and no body."""
         refusal = cls(status, "", "")
         refusal.response = Response(status)
         return refusal
 
 
 class Call:
-    """One request under `/node` on its way to an answer."""
+    """The state of one request under `/node` while it is handled."""
 
     def __init__(self, node: NodeView, interface: Interface, request: Request, tx: Tx) -> None:
         self.node, self.interface, self.request, self.tx = node, interface, request, tx
@@ -105,7 +105,7 @@ class Call:
         return self.node.consensus
 
     def answer(self, body: Any) -> Response:
-        """A JSON answer from the store, which names the transaction it was read at."""
+        """Build a JSON response with a header that gives the store's current TxID."""
         return with_txid(Response.json(body), self.node.store)
 
 
@@ -114,7 +114,7 @@ def with_txid(response: Response, store: Store) -> Response:
 
 
 def redirect_to_primary(call: Call, target: str) -> Response:
-    """308 to the primary's interface of the same name (CCF facts §1)."""
+    """Redirect (308) to the primary's interface of the same name (CCF facts §1)."""
     primary = None if call.node.consensus is None else call.node.consensus.primary_id
     if primary is None:
         raise Refused(500, "InternalError", "Primary unknown")
@@ -122,7 +122,7 @@ def redirect_to_primary(call: Call, target: str) -> Response:
 
 
 def redirect(call: Call, node_id: str, target: str) -> Response:
-    """308 to a node's interface of the same name."""
+    """Redirect (308) to a node's interface of the same name."""
     address = interface_of(call.tx, node_id, call.interface.name)
     if address is None:
         raise Refused(500, "InternalError", f"Interface {call.interface.name} not present on target node")

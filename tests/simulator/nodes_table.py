@@ -1,4 +1,4 @@
-"""The service's table of nodes: its rows, and what they mean for consensus (CCF facts §2, §7)."""
+"""Reads and writes the service's nodes table, which determines the consensus configuration (CCF facts §2, §7)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ VIRTUAL_MEASUREMENTS = "public:ccf.gov.nodes.virtual.measurements"
 
 @dataclass(frozen=True)
 class Applicant:
-    """What a node tells about itself when it creates, recovers or joins a service."""
+    """What a node reports about itself when it creates, recovers or joins a service."""
 
     node_id: str
     csr: str  # PEM
@@ -103,7 +103,7 @@ def trust_code(tx: Tx, applicant: Applicant) -> None:
 
 
 def refused_quote(tx: Tx, applicant: Applicant) -> str | None:
-    """Why the node's code may not join; None if it may (CCF facts §3)."""
+    """Return why the node's code is not allowed to join, or None if it is allowed (CCF facts §3)."""
     try:
         claims = quote.claims(applicant.quote_info)
     except ValueError:
@@ -116,14 +116,14 @@ def refused_quote(tx: Tx, applicant: Applicant) -> str | None:
 
 
 def retire_all(tx: Tx) -> None:
-    """A recovered service starts without any former node, Pending ones included (CCF facts §8.8)."""
+    """Retire all earlier nodes, including Pending ones, when a recovered service starts (CCF facts §8.8)."""
     for node_id, value in rows(tx).items():
         if value["status"] != "Retired":
             write_row(tx, node_id, {**value, "status": "Retired"})
 
 
 def remove_all(tx: Tx) -> None:
-    """As `retire_all`, and without a trace of them."""
+    """Like `retire_all`, but delete the nodes' rows and certificates."""
     for node_id in rows(tx):
         remove(tx, node_id)
 
@@ -134,7 +134,7 @@ def remove(tx: Tx, node_id: str) -> None:
 
 
 def mark_retired_committed(tx: Tx, committed: Tx) -> bool:
-    """Flag every row that is Retired in the `committed` state and not flagged yet; true if there was one."""
+    """Set `retired_committed` on each row that is Retired in the `committed` state. Return whether any row changed."""
     changed = False
     for node_id, value in rows(tx).items():
         if (row(committed, node_id) or {}).get("status") == "Retired" and not value.get("retired_committed"):
@@ -153,7 +153,7 @@ def set_endorsed_certificate(tx: Tx, node_id: str, pem: str) -> None:
 
 
 def shown(node_id: str, value: Mapping[str, Any], *, primary: bool, last_written: int) -> dict[str, Any]:
-    """A row as `/node/network/nodes` answers it (CCF facts §1.1)."""
+    """Format a row as `/node/network/nodes` returns it (CCF facts §1.1)."""
     return {
         "last_written": last_written,
         "node_data": value.get("node_data"),

@@ -1,4 +1,4 @@
-"""A node that takes part in the service: consensus over the replica, signatures, clean-up of retired nodes."""
+"""A node's work within a service: running consensus over the replica, signing, and cleaning up retired nodes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from simulator.versions import Behaviour
 
 
 class Participation:
-    """Drives one Raft; times are those of the running event loop."""
+    """Drives one Raft instance with the clock of the running event loop."""
 
     def __init__(
         self,
@@ -33,7 +33,7 @@ class Participation:
         may_snapshot: Callable[[], bool],
         on_leading: Callable[[], None],
     ) -> None:
-        """`on_leading` is called whenever this node has become primary by an election."""
+        """`on_leading` is called whenever this node becomes the primary."""
         self._config = config
         self._replica = replica
         self._links = links
@@ -92,14 +92,14 @@ class Participation:
         return self._raft.view_starts
 
     def lead(self, view: int, create: Tx, *, chunk_before: bool) -> TxID:
-        """As the first node of a service, which `create` brings into being."""
+        """Become the primary as the first node of a service, and append the transaction that creates the service."""
         self._raft.become_primary(view, self._now())
         txid = self._replicate(self._replica.prepare(create, view, chunk_before=chunk_before))
         self._settle()
         return txid
 
     def follow(self) -> None:
-        """As a node that has just joined."""
+        """Become a backup after joining."""
         self._raft.become_backup(self._now())
 
     def execute(self, tx: Tx) -> TxID:
@@ -110,18 +110,18 @@ class Participation:
         return txid
 
     def hand_over(self) -> None:
-        """Name a successor, if this is the primary."""
+        """Nominate a successor if this node is the primary."""
         self._raft.nominate_successor()
 
     def pending_node_asks(self, node_id: str) -> None:
         self._pending.asks(node_id, self._now())
 
     def put_off_signatures(self) -> None:
-        """As if the next signature were far away, until `sign_again`."""
+        """Suspend timed signatures until `sign_again` is called."""
         self._signs = False
 
     def sign_again(self) -> None:
-        """What has been put off is due."""
+        """Resume timed signatures."""
         self._signs = True
 
     def end_chunk_at_next_signature(self) -> None:
@@ -141,10 +141,10 @@ class Participation:
         self._settle()
 
     async def run(self) -> None:
-        """Time passes until cancelled."""
+        """Run the timers until the task is cancelled."""
         next_check = self._now() + self._config.signature_delay
         while True:
-            # Ticks in which nothing is due would take nearly half of a node's processor time.
+            # Sleep until something is due. Idle ticks would use nearly half of a node's CPU time.
             due = min(next_check, self._raft.next_tick(self._now()))
             await asyncio.sleep(max(self._config.tick, due - self._now()))
             self._raft.tick(self._now())
@@ -183,7 +183,7 @@ class Participation:
         return self._raft.replicate(entry.raw, self._now())
 
     def _settle(self) -> None:
-        """Deal with what happened, and with what that makes happen."""
+        """Handle Raft's events, including any new events that this causes."""
         while events := self._raft.take_events():
             for event in events:
                 match event:

@@ -1,4 +1,4 @@
-"""Pending nodes that a primary has not heard of for long: their rows go (CCF 7.0.16)."""
+"""A primary removes the rows of Pending nodes that have stopped sending join requests (CCF 7.0.16)."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from collections.abc import Collection
 
 
 class PendingNodes:
-    """When each of them last asked to be taken in; times are seconds of any monotonic clock."""
+    """Tracks the last join request of each Pending node. Times are seconds on any monotonic clock."""
 
     def __init__(self, timeout: float) -> None:
-        """`timeout` in seconds; 0: they may be silent for ever."""
+        """`timeout` is in seconds. With 0, nodes never expire."""
         self._timeout = timeout
         self._asked: dict[str, float] = {}
 
@@ -17,7 +17,7 @@ class PendingNodes:
         self._asked[node_id] = now
 
     def expired(self, pending: Collection[str], now: float) -> list[str]:
-        """Those of the `pending` nodes to remove. Who is first seen here has its whole time before it."""
+        """Return the `pending` nodes to remove. The timeout of a node that has not been seen before starts now."""
         if not self._timeout:
             return []
         self._asked = {node_id: self._asked.get(node_id, now) for node_id in pending}

@@ -1,4 +1,4 @@
-"""From recovered ledger secrets to an open service (CCF facts §8.2, §8.8)."""
+"""The steps from recovered ledger secrets to an open service (CCF facts §8.2, §8.8)."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 class PrivateRecovery:
-    """Reads the private ledger; a primary then opens the service, a backup just goes on."""
+    """Reads the private ledger. A primary then opens the service, and a backup continues to follow."""
 
     def __init__(self, node: SimulatedNode) -> None:
         self._node = node
 
     async def run(self, secrets: Mapping[int, bytes]) -> None:
-        """Raises NodeExit or LedgerError where a node aborts."""
+        """Run the private recovery. Raises NodeExit or LedgerError where a node aborts."""
         node = self._node
         node.faults.reach("private")
         for version, secret in secrets.items():
@@ -45,7 +45,7 @@ class PrivateRecovery:
             self._open()
 
     async def open_again(self) -> None:
-        """Do, as a new primary, the opening that an election has rolled back; not in every version."""
+        """As a new primary, repeat an opening that an election rolled back. Only some CCF versions do this."""
         node = self._node
         waiting = service_status(node.store.begin()) == "WaitingForRecoveryShares"
         opens = node.config.build.has(Behaviour.NEXT_PRIMARY_OPENS)
@@ -55,7 +55,7 @@ class PrivateRecovery:
     def _open(self) -> None:
         tx = self._node.store.begin()
         if self._node.config.build.has(Behaviour.NEXT_PRIMARY_OPENS) and service_status(tx) == "Open":
-            return  # another has done it
+            return  # another node has opened the service
         try:
             complete_recovery(tx, self._node)
         except RuntimeError as error:

@@ -1,4 +1,4 @@
-"""Attestation on the Virtual platform: a claim without proof (CCF facts §3, "Platform")."""
+"""Attestation on the Virtual platform, where a quote is an unsigned claim (CCF facts §3, "Platform")."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ FORMAT = "Insecure_Virtual"
 
 
 def executable(build: Build) -> bytes:
-    """The program as the Dockerfile makes it, another for each build."""
+    """Return the executable's bytes as the Dockerfile builds them. They differ for each build."""
     return Path(__file__).with_name("js_generic").read_bytes() + f"# {build.version} {build.sign_mode}\n".encode()
 
 
 @functools.cache
 def host_data(build: Build) -> str:
-    """SHA-256 of the executable; `CCF_SIM_HOST_DATA` stands in for another binary."""
+    """Return the SHA-256 of the executable. Set `CCF_SIM_HOST_DATA` to simulate a different binary."""
     return os.environ.get("CCF_SIM_HOST_DATA") or hashlib.sha256(executable(build)).hexdigest()
 
 
@@ -40,7 +40,7 @@ def quote_info(node_id: str, build: Build) -> dict[str, str]:
 
 
 def claims(info: Mapping[str, Any]) -> dict[str, str]:
-    """What a quote says: `host_data`, `measurement`, `report_data`. Raises ValueError."""
+    """Return a quote's `host_data`, `measurement` and `report_data`. Raises ValueError."""
     try:
         said = json.loads(base64.b64decode(info["quote"]))
         return {name: str(said[name]) for name in ("host_data", "measurement", "report_data")}

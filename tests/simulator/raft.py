@@ -1,14 +1,16 @@
-"""CCF's consensus as a pure state machine: views, elections, replication, commit, reconfiguration.
+"""CCF's consensus as a pure state machine: views, elections, replication, commit and reconfiguration.
 
-No input or output, no clock, no global randomness. Times are seconds of any monotonic clock; they may not go back.
-One Raft belongs to one node that takes part: a Pending node has none (CCF facts §0, §1.1, §7, §9).
+It has no I/O, clock or global randomness. Times are seconds on any monotonic clock, and must not decrease. Each
+participating node has one Raft. A Pending node has none (CCF facts §0, §1.1, §7, §9).
 
-Rules of CCF that differ from textbook Raft: only signatures are committable; logs are compared by their last
-signature; a new leader drops what it holds unsigned and commits nothing before a signature of its own view; a commit
-needs a majority in every active configuration; a leader without acknowledgements of a majority for one election timeout
-steps down in its own view (CheckQuorum); nothing survives a restart, since no node returns. From 7.0.0-dev6 on, who
-misses a leader stays in its view until a majority would vote for it (`pre_votes`). From 7.0.0-dev10 on, a node that
-becomes a follower keeps its unsigned entries (`keeps_unsigned`).
+CCF differs from textbook Raft in these ways:
+- Only signatures are committable, and logs are compared by their last signature.
+- A new leader drops its unsigned entries, and commits nothing until it has signed in its own view.
+- A commit needs a majority in every active configuration.
+- A leader steps down within its view if no majority acknowledges it for one election timeout (CheckQuorum).
+- No state survives a restart, because a node never comes back.
+- From 7.0.0-dev6, a node that loses its leader stays in its view until a majority would vote for it (`pre_votes`).
+- From 7.0.0-dev10, a node that becomes a follower keeps its unsigned entries (`keeps_unsigned`).
 """
 
 from __future__ import annotations
@@ -38,7 +40,7 @@ TxStatus = Literal["Unknown", "Pending", "Committed", "Invalid"]
 MAX_BATCH_ENTRIES = 200
 MAX_BATCH_BYTES = 256 * 1024
 MAX_BATCHES_AT_ONCE = 16
-"""To one follower in one go; it gets the rest as it acknowledges, and with the heartbeats."""
+"""The limit for one follower in one round. Acknowledgements and heartbeats trigger the remaining batches."""
 PROMPT_BYTES = 20_000
 """A leader does not wait for the next heartbeat once it has this much to replicate."""
 
@@ -64,25 +66,25 @@ class RetirementPhase(enum.StrEnum):
 
 
 class NotLeader(Exception):
-    """This node may not add to the log (now)."""
+    """This node is not the leader, so it cannot append to the log."""
 
 
 class EntryRejected(Exception):
-    """`Log.append`: the entry is malformed, does not follow, or is not signed as it should be. The log is unchanged."""
+    """`Log.append` found an entry that is malformed, out of order or wrongly signed. The log is unchanged."""
 
 
 class EntriesUnavailable(Exception):
-    """`Log.read`: the host's ledger cannot give these entries (CCF facts §8.8)."""
+    """`Log.read` cannot get these entries from the host's ledger (CCF facts §8.8)."""
 
 
 @dataclass(frozen=True)
 class Appended:
-    """What one entry is to consensus."""
+    """What consensus needs to know about an appended entry."""
 
     txid: TxID
     is_signature: bool
     nodes: Mapping[str, str] | None
-    """Trusted nodes (id -> node-to-node "host:port") after an entry that wrote to the nodes table; None for others."""
+    """The Trusted nodes (ID -> node-to-node "host:port") if the entry wrote to the nodes table, and otherwise None."""
 
 
 class Log(Protocol):
@@ -99,21 +101,21 @@ class Log(Protocol):
         """Entries `first`..`last`, which the log holds. Raises EntriesUnavailable."""
 
     def append(self, entry: bytes) -> Appended:
-        """Apply to the store and write to the ledger the entry after `last`. Raises EntryRejected."""
+        """Apply the entry after `last` to the store, and write it to the ledger. Raises EntryRejected."""
 
     def truncate(self, seqno: int) -> None:
-        """Forget the entries after `seqno` (never below what was committed)."""
+        """Remove the entries after `seqno`, which is never below the commit point."""
 
     def commit(self, seqno: int) -> Collection[str]:
-        """Entries up to `seqno` are committed for good.
+        """Commit the entries up to `seqno` permanently.
 
-        Returns the ids of nodes whose row said `retired_committed` in one of the entries that became committed.
+        Return the IDs of the nodes that the newly committed entries marked as `retired_committed`.
         """
 
 
 @dataclass(frozen=True)
 class BecameLeader:
-    """Append a signature in view `view` now, and mark retired nodes as CCF's retired-nodes clean-up does."""
+    """The node must now sign in `view`, and mark retired nodes as CCF's retired-node cleanup does."""
 
     view: int
 
@@ -130,7 +132,7 @@ class Committed:
 
 @dataclass(frozen=True)
 class ConfigurationsCommitted:
-    """An old configuration ended. A leader marks retired nodes now (clean-up)."""
+    """An old configuration is no longer active. A leader must now mark retired nodes."""
 
 
 Event = BecameLeader | LostLeadership | Committed | ConfigurationsCommitted
@@ -154,10 +156,11 @@ class _Peer:
 
 
 class Raft:
-    """Call `tick` by `next_tick`, `receive` for each message, `replicate` for each new entry of a leader; then
-    handle `take_events()`.
+    """The consensus state of one node.
 
-    `send` must not block, fail or call back. `log` may hold entries already; they count as committed.
+    Call `tick` no later than `next_tick`, `receive` for each message, and `replicate` for each new entry on a leader.
+    After each call, handle `take_events()`. `send` must not block, fail or call back. Any entries that `log` already
+    holds count as committed.
     """
 
     def __init__(
@@ -175,7 +178,7 @@ class Raft:
         keeps_unsigned: bool = False,
         nodes: Mapping[str, str] | None = None,
     ) -> None:
-        """`nodes`: those that are Trusted at the end of the log; of a log that holds nothing, none."""
+        """`nodes` are the nodes that are Trusted at the end of the log. An empty log has none."""
         self.node_id = node_id
         self._log = log
         self._send = send
@@ -210,7 +213,7 @@ class Raft:
         self._retirement_signed_at: int | None = None
         self._events: list[Event] = []
 
-    # What a node asks.
+    # Queries.
 
     @property
     def view(self) -> int:
@@ -232,7 +235,7 @@ class Raft:
 
     @property
     def leader(self) -> str | None:
-        """Id of the primary, as far as this node knows."""
+        """The ID of the primary, as far as this node knows."""
         return self._leader
 
     @property
@@ -250,22 +253,22 @@ class Raft:
 
     @property
     def ticking(self) -> bool:
-        """True once a signed configuration of the log contains this node: it may call elections."""
+        """Whether this node may call elections, which is true once a signed configuration in the log contains it."""
         return self._ticking
 
     @property
     def should_sign(self) -> bool:
-        """A new leader has not signed in its view yet."""
+        """Whether this node is a new leader that has not signed in its view yet."""
         return self.is_leader and self._should_sign
 
     @property
     def at_capacity(self) -> bool:
-        """So much is uncommitted that users' writes get 503 TooManyPendingTransactions."""
+        """Whether so many entries are uncommitted that users' writes get 503 TooManyPendingTransactions."""
         return 0 < self._max_uncommitted <= self._last - self._commit
 
     @property
     def configurations(self) -> tuple[Configuration, ...]:
-        """Active ones, oldest first; more than one while a reconfiguration is not committed."""
+        """The active configurations, oldest first. There are several while a reconfiguration is uncommitted."""
         return tuple(self._configurations)
 
     @property
@@ -278,7 +281,7 @@ class Raft:
         return self._view_of(seqno) or None
 
     def status(self, txid: TxID) -> TxStatus:
-        """What `/node/tx` says."""
+        """Return the status that `/node/tx` reports."""
         is_committed = txid.seqno <= self._commit
         if self._view_of(txid.seqno) == txid.view:
             return "Committed" if is_committed else "Pending"
@@ -287,7 +290,7 @@ class Raft:
         return "Unknown"
 
     def details(self, now: float) -> dict[str, Any]:
-        """`details` of `/node/consensus` (CCF facts §1.1)."""
+        """Return the `details` object of `/node/consensus` (CCF facts §1.1)."""
         details: dict[str, Any] = {
             "configs": [
                 {
@@ -316,16 +319,16 @@ class Raft:
         return details
 
     def take_events(self) -> list[Event]:
-        """What happened since the last call, in order."""
+        """Return the events since the last call, in order."""
         events, self._events = self._events, []
         return events
 
-    # What a node tells.
+    # Inputs.
 
     def become_primary(self, view: int, now: float) -> None:
-        """Lead without election, at once after construction; the create transaction follows with `replicate`.
+        """Become the leader without an election. Call this right after construction, then `replicate` the create entry.
 
-        Only for the first node of a service (view 2) or of a recovered one (recovered view + 2).
+        Use it only for the first node of a new service (view 2) or of a recovered one (recovered view + 2).
         """
         if self._leadership is not Leadership.NONE:
             raise ValueError(f"{self.node_id} is already {self._leadership}")
@@ -334,7 +337,7 @@ class Raft:
         self._become_leader()
 
     def become_backup(self, now: float) -> None:
-        """A joiner that has been trusted, at once after construction: wait for a leader's entries."""
+        """Wait for a leader's entries as a newly trusted joiner. Call this right after construction."""
         if self._leadership is not Leadership.NONE:
             raise ValueError(f"{self.node_id} is already {self._leadership}")
         self._now = now
@@ -343,7 +346,7 @@ class Raft:
         self._become_follower()
 
     def tick(self, now: float) -> None:
-        """Time passes: heartbeats, elections, CheckQuorum."""
+        """Advance the time, and run any heartbeat, election or CheckQuorum that is due."""
         self._now = now
         if self.is_leader:
             if now >= self._heartbeat_at:
@@ -357,7 +360,10 @@ class Raft:
                 self._become_candidate()
 
     def next_tick(self, now: float) -> float:
-        """When the next heartbeat or election is due; no later than if a message made this node the leader at once."""
+        """Return when the next heartbeat or election is due.
+
+        The result is at most one heartbeat interval away, because a message can make this node the leader at any time.
+        """
         if self.is_leader:
             return self._heartbeat_at
         heartbeat = now + self._message_timeout
@@ -367,15 +373,15 @@ class Raft:
         return self._ticking and self._phase is not RetirementPhase.RETIRED_COMMITTED
 
     def nominate_successor(self) -> None:
-        """Let the fittest other node lead from now on, if this one does."""
+        """If this node is the leader, ask the most up-to-date peer to call an election."""
         successor = max(self._peers, key=self._fitness, default=None) if self.is_leader else None
         if successor is not None:
             self._send(successor, ProposeRequestVote(self._view))
 
     def replicate(self, entry: bytes, now: float) -> TxID:
-        """Append the leader's own next entry, made for view `view`, and replicate it soon.
+        """Append the leader's next entry, which must belong to the current view, and schedule its replication.
 
-        Raises NotLeader; EntryRejected from the log.
+        Raises NotLeader, or EntryRejected from the log.
         """
         if not self.is_leader:
             raise NotLeader(f"{self.node_id} is {self._leadership} in view {self._view}")
@@ -393,7 +399,7 @@ class Raft:
         return appended.txid
 
     def receive(self, sender: str, message: Message, now: float) -> None:
-        """A message of node `sender`, whose identity the transport has proven."""
+        """Handle a message from `sender`, which the transport has authenticated."""
         self._now = now
         match message:
             case AppendEntries():
@@ -414,7 +420,7 @@ class Raft:
             case _:
                 assert_never(message)
 
-    # Following.
+    # Follower.
 
     def _on_append_entries(self, leader: str, message: AppendEntries) -> None:
         if message.view > self._view or (message.view == self._view and self._leadership is Leadership.CANDIDATE):
@@ -423,7 +429,8 @@ class Raft:
             self._reject(leader, TxID(self._view, self._last))
             return
         if self._leadership is Leadership.PRE_VOTE_CANDIDATE:
-            self._leadership = Leadership.FOLLOWER  # what it holds it has acknowledged: nothing is rolled back
+            # No rollback here, because the node has acknowledged the entries that it holds.
+            self._leadership = Leadership.FOLLOWER
 
         own_view = self._view_of(message.previous.seqno)
         if own_view != message.previous.view:
@@ -440,12 +447,12 @@ class Raft:
             return
         if not self._follow(leader, message):
             return
-        # Beyond the message's end this log may still hold what the leader has replaced.
+        # After the message's last entry, this log may still hold entries that the leader has replaced.
         self._commit_up_to(min(message.commit, message.last.seqno))
         self._send(leader, AppendEntriesResponse(TxID(self._view, message.last.seqno), True))
 
     def _follow(self, leader: str, message: AppendEntries) -> bool:
-        """Take over the entries that are new; False if the message cannot be acknowledged."""
+        """Append the message's new entries. Return False if the message cannot be acknowledged."""
         for seqno, entry in enumerate(message.entries, message.previous.seqno + 1):
             if seqno <= self._last:
                 if self._view_of(seqno) == message.last.view:
@@ -488,13 +495,13 @@ class Raft:
         self._send(candidate, RequestVoteResponse(self._view, granted))
 
     def _on_request_pre_vote(self, candidate: str, request: RequestPreVote) -> None:
-        """What this node would vote: neither its votes so far nor a leader that it hears matter."""
+        """Report how this node would vote, ignoring its earlier votes and whether it has a leader."""
         if request.view > self._view:
             self._enter_view(request.view)
         granted = request.view == self._view and request.last_committable >= self._last_committable()
         self._send(candidate, RequestPreVoteResponse(self._view, granted))
 
-    # Leading.
+    # Leader.
 
     def _send_to_all(self) -> None:
         self._heartbeat_at = self._now + self._message_timeout
@@ -503,7 +510,7 @@ class Raft:
             self._send_entries(node, MAX_BATCHES_AT_ONCE)
 
     def _send_entries(self, node: str, batches: int) -> None:
-        """What the node was not sent yet, or a heartbeat if there is nothing."""
+        """Send the entries that the node has not been sent yet, or a heartbeat if there are none."""
         peer = self._peers[node]
         for _ in range(batches):
             previous = TxID(self._view_of(peer.sent), peer.sent)
@@ -521,7 +528,7 @@ class Raft:
                 return
 
     def _batch(self, first: int) -> Sequence[bytes]:
-        """Entries of one view from `first` on: at least one, otherwise not too large together."""
+        """Return entries of one view, starting at `first`. The batch stays within the limits, but is never empty."""
         end_of_view = self._history.end_of_view_at(first)
         last = min(self._last if end_of_view is None else end_of_view, first + MAX_BATCH_ENTRIES - 1)
         entries = self._log.read(first, last)
@@ -541,7 +548,7 @@ class Raft:
             self._enter_view(response.upto.view)
             return
         if not response.matched:
-            # Sent again with the next heartbeat: one lost batch makes every batch behind it fail.
+            # Resend with the next heartbeat, because one lost batch makes every later batch fail too.
             peer.sent = max(min(self._possible_match(response.upto), peer.sent), peer.matched)
             return
         if response.upto.view != self._view or response.upto.seqno < peer.matched:
@@ -561,7 +568,7 @@ class Raft:
             self._commit_at(seqno)
 
     def _agreed(self, configuration: Configuration) -> int:
-        """What a majority of the configuration holds."""
+        """Return the highest seqno that a majority of the configuration holds."""
         held = sorted(self._last if node == self.node_id else self._peers[node].matched for node in configuration.nodes)
         return held[(len(held) - 1) // 2]
 
@@ -572,7 +579,7 @@ class Raft:
         )
         return heard >= configuration.quorum
 
-    # Changing role.
+    # Role changes.
 
     def _become_pre_vote_candidate(self) -> None:
         if not self._configurations:
@@ -637,7 +644,7 @@ class Raft:
         self._send_to_all()
 
     def _become_follower(self) -> None:
-        """In the same view. Signed entries stay until a new leader contradicts them."""
+        """Become a follower in the same view. Signed entries stay until a new leader contradicts them."""
         self._lose_leadership()
         self._leadership = Leadership.FOLLOWER
         self._leader = None
@@ -662,7 +669,7 @@ class Raft:
     # The log.
 
     def _view_of(self, seqno: int) -> int:
-        """0 for seqno 0 and for what the log does not hold."""
+        """Return the view of `seqno`, or 0 if `seqno` is 0 or is not in the log."""
         return self._history.view_at(seqno) if seqno <= self._last else 0
 
     def _possible_match(self, txid: TxID) -> int:
@@ -676,7 +683,7 @@ class Raft:
         return next((one for one in reversed(self._committable) if one <= seqno), None)
 
     def _record(self, appended: Appended) -> None:
-        """The log has grown by one entry."""
+        """Update the state after the log has grown by one entry."""
         self._last = appended.txid.seqno
         self._history.append(appended.txid)
         if appended.nodes is not None:
@@ -731,7 +738,7 @@ class Raft:
     # Configurations.
 
     def _others(self) -> list[str]:
-        """The other nodes of active configurations: those whose votes and acknowledgements count."""
+        """Return the other nodes in the active configurations. Only their votes and acknowledgements count."""
         nodes = dict.fromkeys(node for one in self._configurations for node in one.nodes)
         return [node for node in nodes if node != self.node_id]
 
@@ -750,7 +757,7 @@ class Raft:
                     self._send_entries(node, 1)
 
     def _forget(self, retired: Collection[str]) -> None:
-        """Every later leader knows that these nodes are gone: they are not needed, nor told anything, any more."""
+        """Stop sending to these retired nodes. Every later leader knows that they are gone, so none needs them."""
         for node in retired:
             if node != self.node_id:
                 self._peers.pop(node, None)
@@ -758,7 +765,7 @@ class Raft:
                 self._hand_over()
 
     def _hand_over(self) -> None:
-        """This node's retirement is committed: nudge a successor and fall silent."""
+        """Nominate a successor and stop participating, because this node's retirement is committed."""
         self.nominate_successor()
         self._lose_leadership()
         self._phase = RetirementPhase.RETIRED_COMMITTED

@@ -1,4 +1,4 @@
-"""What consensus says between nodes, and its form on the wire."""
+"""The consensus messages between nodes, and their wire format."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ from simulator.kv import TxID
 
 
 class BadMessage(ValueError):
-    """Bytes that are no consensus message."""
+    """The bytes are not a consensus message."""
 
 
 @dataclass(frozen=True)
 class AppendEntries:
-    """From a leader: entries after `previous`, all of one view; without entries a heartbeat."""
+    """A leader's entries after `previous`, all from one view. A message without entries is a heartbeat."""
 
-    view: int  # of the leader
-    previous: TxID  # what the leader's log holds just before the entries
-    last: TxID  # of the last entry; `previous` for a heartbeat
+    view: int  # the leader's view
+    previous: TxID  # the entry just before these in the leader's log
+    last: TxID  # the last entry, or `previous` in a heartbeat
     commit: int  # the leader's commit seqno
     entries: tuple[bytes, ...] = ()
 
 
 @dataclass(frozen=True)
 class AppendEntriesResponse:
-    """`matched` up to `upto`; or not, and `upto` is the best guess of where the logs may match."""
+    """If `matched`, the logs agree up to `upto`. Otherwise, `upto` is the best guess of where they agree."""
 
-    upto: TxID  # view: the follower's own when matched
+    upto: TxID  # if matched, the view is the follower's current view
     matched: bool
 
 
@@ -46,7 +46,7 @@ class RequestVoteResponse:
 
 @dataclass(frozen=True)
 class RequestPreVote:
-    """Would the other vote, if there were an election? `view` is the one before it."""
+    """Asks whether the receiver would vote for the sender. `view` is the view before that election."""
 
     view: int
     last_committable: TxID
@@ -60,7 +60,7 @@ class RequestPreVoteResponse:
 
 @dataclass(frozen=True)
 class ProposeRequestVote:
-    """From a retiring leader to its successor: call an election now."""
+    """A retiring leader asks its successor to call an election now."""
 
     view: int
 
@@ -86,7 +86,7 @@ def encode(message: Message) -> bytes:
 
 
 def decode(data: bytes) -> Message:
-    """Raises BadMessage."""
+    """Decode the output of `encode`. Raises BadMessage."""
     try:
         (size,) = _LENGTH.unpack_from(data)
         offset = _LENGTH.size + size

@@ -23,21 +23,21 @@ from simulator.root_signature import Signed
 
 
 class Receipt(Protocol):
-    """What a snapshot's receipt says, in either form."""
+    """The receipt in a snapshot, in either the JSON or the COSE format."""
 
     @property
     def claims(self) -> str:
-        """Digest in hexadecimal."""
+        """The claims digest in hex."""
         ...
 
     def is_of(self, service: str) -> bool:
-        """Whether it was signed for the service with this certificate (PEM)."""
+        """Return whether the receipt was signed for the service that has this PEM certificate."""
         ...
 
 
 @dataclass(frozen=True)
 class NodeReceipt:
-    """Signed by a node, in JSON."""
+    """A JSON receipt that a node signed."""
 
     parts: Mapping[str, Any]
 
@@ -56,7 +56,7 @@ class NodeReceipt:
 
 @dataclass(frozen=True)
 class ServiceReceipt:
-    """Signed by the service, in COSE."""
+    """A COSE receipt that the service signed."""
 
     signed: Signed
 
@@ -72,7 +72,7 @@ class ServiceReceipt:
 
 
 def read(data: bytes) -> Receipt:
-    """Raises ValueError, KeyError or TypeError."""
+    """Parse a receipt in either format. Raises ValueError, KeyError or TypeError."""
     read = NodeReceipt(json.loads(data)) if data.startswith(b"{") else ServiceReceipt(root_signature.read(data))
     _ = read.claims
     return read
@@ -90,9 +90,9 @@ class _Proven:
 
 
 def receipt(store: Store, ledger: LedgerDirectory, seqno: int) -> dict[str, Any] | None:
-    """The receipt of the committed transaction at `seqno`; None if the history it needs is not here.
+    """Return the receipt for the committed transaction at `seqno`, or None if the node lacks the history.
 
-    Raises LookupError if no node has signed it: the ledger is signed with COSE alone.
+    Raises LookupError if there is no node signature, because the ledger is signed only with COSE.
     """
     try:
         own = _signature(decode_public_domain(decode_entry(ledger.read(seqno)).public_domain))
@@ -136,7 +136,7 @@ def cose_receipt(store: Store, ledger: LedgerDirectory, seqno: int) -> bytes | N
 
 
 def _proven(store: Store, ledger: LedgerDirectory, seqno: int) -> _Proven | None:
-    """None if it is a signature, or its ledger secret is not known. Raises LedgerError."""
+    """Build the proof of an entry. Return None for a signature or an unknown ledger secret. Raises LedgerError."""
     raw = ledger.read(seqno)
     entry = decode_entry(raw)
     domain = decode_public_domain(entry.public_domain)

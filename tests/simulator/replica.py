@@ -1,4 +1,4 @@
-"""One node's copy of the service: store, ledger, and what applied and committed entries mean for the node."""
+"""One node's copy of the store and the ledger. It notifies the node about applied and committed entries."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from simulator.versions import LedgerSignMode
 
 
 class Observer(Protocol):
-    """Who is told of what happens to the copy; the node."""
+    """Receives notifications from the replica. The node implements it."""
 
     def rekeyed(self, seqno: int, secrets: Mapping[int | None, bytes]) -> None:
         """An applied entry brought ledger secrets for this node."""
@@ -37,7 +37,7 @@ class Observer(Protocol):
         ...
 
     def service_committed(self, status: str, certificate: str) -> None:
-        """A row of the service this node is part of is committed."""
+        """A service info row for this node's service is committed."""
         ...
 
     def snapshot_proven(self, seqno: int) -> None:
@@ -46,7 +46,7 @@ class Observer(Protocol):
 
 
 class Replica:
-    """Entries come in here and nowhere else, so that store, ledger and history always agree."""
+    """The only path for new entries, so that the store, the ledger and the history always agree."""
 
     def __init__(
         self,
@@ -78,7 +78,7 @@ class Replica:
         return self.store.prepare(tx.writes, view, flags=flags)
 
     def prepare_claim(self, writes: Writes, view: int, claims: bytes) -> Entry:
-        """An entry whose receipt shows the digest `claims`."""
+        """Prepare an entry whose receipt shows the digest `claims`."""
         return self.store.prepare(writes, view, claims=claims)
 
     def prepare_signature(self, view: int, *, chunk_after: bool) -> Entry:
@@ -134,7 +134,7 @@ class Replica:
         return retired
 
     def note_replayed(self, applied: AppliedEntry) -> None:
-        """An entry that was in the ledger before this node began to recover it."""
+        """Record an entry that a recovery replayed from the existing ledger."""
         self.secrets_history.observe(applied.txid.seqno, applied.writes)
 
     def endorsed_certificate(self) -> str | None:
@@ -170,7 +170,7 @@ class Replica:
         raw = writes.get(SERVICE_INFO, {}).get(SINGLETON)
         if raw is not None:
             info = json.loads(raw)
-            # rows of services that this one was recovered from say nothing about this one
+            # Ignore the rows of earlier services that this one was recovered from.
             if self.service is not None and self.service.is_of(info["cert"]):
                 self.service.certificate = info["cert"]
                 self._observer.service_committed(info["status"], info["cert"])

@@ -1,4 +1,4 @@
-"""The service's COSE signatures of the ledger's root, and the receipts made of them (CCF facts §4.5, §14.2)."""
+"""The service's COSE signatures over the ledger's root, and the receipts built from them (CCF facts §4.5, §14.2)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from simulator import cbor, cose
 
 _SIGN1 = 18
 _ALGORITHMS = {"secp256r1": -7, "secp384r1": -35}
-"""ES256 and ES384: CCF takes the one that goes with the curve of the service's key (`cose_sign.cpp`)."""
+"""ES256 and ES384. CCF uses the one that matches the curve of the service key (`cose_sign.cpp`)."""
 _ALGORITHM, _KID, _CWT_CLAIMS, _TREE = 1, 4, 15, 395
 _ISSUER, _SUBJECT, _ISSUED_AT = 1, 2, 6
 _CCF_LEDGER = 2
@@ -26,35 +26,38 @@ _LEAF, _PATH = 1, 2
 
 @dataclass(frozen=True)
 class Signed:
-    """A signature as it was read; the root is what it says nothing of."""
+    """A parsed signature. It does not contain the root, which is a detached payload."""
 
     protected: bytes
-    """As sent: what the signature covers, with the root."""
+    """The protected header exactly as sent. The signature covers it and the root."""
     header: Mapping[Any, Any]
     signature: bytes
     proof: Mapping[Any, Any] | None = None
-    """Of a receipt: how an entry leads to the root."""
+    """In a receipt, the inclusion proof from an entry to the root."""
 
     @property
     def txid(self) -> str:
-        """Of the entry that holds the signature."""
+        """The TxID of the entry that holds the signature."""
         return str(self.header["ccf.v1"]["txid"])
 
     def is_of(self, key: ec.EllipticCurvePublicKey) -> bool:
-        """Whether it names this key."""
+        """Return whether the header's key ID is that of `key`."""
         return bool(self.header.get(_KID) == _kid(key))
 
     def holds(self, root: bytes, key: ec.EllipticCurvePublicKey) -> bool:
         return cose.is_signed(self.protected, root, self.signature, key, cose.HASHES[_ALGORITHMS[key.curve.name]])
 
     def receipt(self, leaf: tuple[bytes, str, bytes], path: Iterable[tuple[bool, bytes]]) -> bytes:
-        """This signature with the proof of an entry: its write set, commit evidence and claims, and what is beside its
-        path, if that is on the left."""
+        """Build a receipt from this signature and the proof of an entry.
+
+        `leaf` is the write set digest, the commit evidence and the claims digest. Each step of `path` says whether the
+        sibling is on the left, and gives its digest.
+        """
         proof = cbor.encode({_LEAF: list(leaf), _PATH: [list(step) for step in path]})
         return _message([self.protected, {_PROOFS: {_INCLUSION: [proof]}}, None, self.signature])
 
     def proven(self) -> tuple[bytes, bytes]:
-        """Of a receipt: the claims of its entry, and the root that its proof leads to. Raises ValueError."""
+        """Return the claims of a receipt's entry, and the root that its proof leads to. Raises ValueError."""
         if self.proof is None:
             raise ValueError("the receipt has no proof")
         write_set, evidence, claims = self.proof[_LEAF]
@@ -65,7 +68,7 @@ class Signed:
 
 
 def sign(key: ec.EllipticCurvePrivateKey, root: bytes, txid: str, issuer: str, subject: str) -> bytes:
-    """A detached COSE_Sign1 of a root, in the entry `txid`."""
+    """Return a detached COSE_Sign1 over `root`, for the signature entry `txid`."""
     algorithm, half = _ALGORITHMS[key.curve.name], key.curve.key_size // 8
     protected = cbor.encode(
         {
@@ -82,7 +85,7 @@ def sign(key: ec.EllipticCurvePrivateKey, root: bytes, txid: str, issuer: str, s
 
 
 def read(message: bytes) -> Signed:
-    """A signature, or a receipt. Raises ValueError, KeyError or TypeError."""
+    """Parse a signature or a receipt. Raises ValueError, KeyError or TypeError."""
     tag, (protected, unprotected, _, signature) = cbor.decode(message)
     if tag != _SIGN1:
         raise ValueError(f"tag {tag} is not that of a COSE_Sign1")

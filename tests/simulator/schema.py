@@ -1,7 +1,7 @@
-"""The shape of CCF's configuration file in each version, and a checker for it (CCF facts §3).
+"""The schema of CCF's configuration file in each version, and its validator (CCF facts §3).
 
-A schema is a dict of key -> what its value must be; a key ending in "!" is required. Keys that no schema names
-are refused, except where `Open` says that CCF tolerates them. Which version knows which key is in `versions`.
+A schema maps each key to the schema of its value. A key that ends in "!" is required. Unknown keys are rejected, except
+in `Open` objects, where CCF tolerates them. `versions` lists which versions know which keys.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from simulator.versions import CONFIGURATION, Version
 
 
 class SchemaError(Exception):
-    """Says where the file is wrong, and how."""
+    """The file does not match the schema. The message gives the location and the problem."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class OneOf:
 
 @dataclass(frozen=True)
 class Null:
-    """The inner shape, or null."""
+    """A value that matches `inner` or is null."""
 
     inner: Any
 
@@ -227,13 +227,13 @@ _ALL: Mapping[str, Any] = {
 
 @cache
 def schema_of(version: Version) -> Mapping[str, Any]:
-    """What a node of this version accepts."""
+    """Return the schema that a node of this version accepts."""
     known: Mapping[str, Any] = _known(_ALL, "", version)
     return known
 
 
 def _known(schema: Any, path: str, version: Version) -> Any:
-    """The part of a shape at `path` that a version knows."""
+    """Return the part of the schema at `path` that `version` knows."""
     match schema:
         case Open(fields):
             return Open(_known(fields, path, version))
@@ -256,7 +256,7 @@ def _knows(version: Version, path: str) -> bool:
 
 
 def check(value: Any, schema: Any, where: str = "") -> None:
-    """Raise SchemaError if `value` is not of the shape `schema`."""
+    """Raise SchemaError if `value` does not match `schema`."""
     match schema:
         case "anything":
             return

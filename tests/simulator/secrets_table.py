@@ -1,4 +1,4 @@
-"""Ledger secrets on their way to every trusted node, encrypted for each (CCF facts §8.2, §8.8)."""
+"""Distributes ledger secrets to the trusted nodes, encrypted separately for each node (CCF facts §8.2, §8.8)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class EncryptionKey:
     """A node's RSA key pair; it lives as long as the process."""
 
     def __init__(self) -> None:
-        # CCF uses 2048 bits. Nothing depends on the size, and such a key takes five times as long to generate.
+        # CCF uses 2048 bits, which takes five times as long to generate. Nothing depends on the size.
         self._private = rsa.generate_private_key(65537, 1024)
         public = self._private.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
         self.public_pem = public.decode()

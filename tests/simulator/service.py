@@ -1,4 +1,4 @@
-"""The service's way to Open: at its start, and after a recovery (CCF facts §2, §8.2)."""
+"""Opens a service, either when it is new or after a recovery (CCF facts §2, §8.2)."""
 
 from __future__ import annotations
 
@@ -16,10 +16,11 @@ from simulator.kv import Tx
 
 
 def transition_service_to_open(tx: Tx, hooks: NodeHooks, previous: str | None, following: str) -> None:
-    """What ccf.node.transitionServiceToOpen does. `previous` and `following` are service certificates (PEM).
+    """Implement ccf.node.transitionServiceToOpen. `previous` and `following` are service certificates in PEM.
 
-    A new service opens at once; a recovering one begins to wait for recovery shares; an open or waiting one is left
-    as it is. Raises RuntimeError with CCF's reason if the identities are not the service's."""
+    A new service opens immediately. A recovering service starts to wait for recovery shares. A service that is already
+    open or waiting does not change. Raises RuntimeError with CCF's message if the identities do not match.
+    """
     info = read_json(tx, SERVICE_INFO)
     if info is None:
         raise RuntimeError("Service information cannot be found in current state")
@@ -58,10 +59,11 @@ def transition_service_to_open(tx: Tx, hooks: NodeHooks, previous: str | None, f
 
 
 def complete_recovery(tx: Tx, hooks: NodeHooks) -> None:
-    """The private ledger is recovered (called by the node, on the primary): clears the submitted shares, issues
-    shares of the new ledger secret, sets the service Open and asks for a snapshot.
+    """Finish a recovery. The primary calls this after it has recovered the private ledger.
 
-    `hooks.ledger_secrets` must hold the recovered secrets by now. Raises RuntimeError if the service cannot open."""
+    This clears the submitted shares, issues shares of the new ledger secret, opens the service and requests a snapshot.
+    `hooks.ledger_secrets` must already hold the recovered secrets. Raises RuntimeError if the service cannot open.
+    """
     shares.clear_submitted_shares(tx)
     shares.issue_recovery_shares(tx, hooks.ledger_secrets(tx))
     _open(tx)

@@ -16,7 +16,7 @@ class ServiceIdentity:
 
     @classmethod
     def create(cls, subject: str, days: int, curve: str) -> ServiceIdentity:
-        """A new service. Its key is of the curve of its first node's (`node_state.h`)."""
+        """Create a new service identity. Its key uses the same curve as the first node's key (`node_state.h`)."""
         key = KeyPair.generate(curve)
         return cls(key, identity.service_certificate(key, subject, starting_now(days)))
 
@@ -28,7 +28,7 @@ class ServiceIdentity:
         return identity.endorse(csr, self.key, self.certificate, validity)
 
     def renew(self, validity: Validity) -> str:
-        """A new certificate of the same key, in PEM; it takes effect when it commits."""
+        """Return a new PEM certificate for the same key. It takes effect when it commits."""
         subject = identity.subject(self.certificate)
         return identity.service_certificate(self.key, subject, validity)
 

@@ -1,4 +1,4 @@
-"""The services that a ledger tells of, each endorsed by the one that has recovered it."""
+"""The chain of services in a ledger. Each service is endorsed by the one that recovered it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _BATCH = 100
 
 
 def services_before(ledger: LedgerDirectory, service: str, after: int) -> Iterator[str]:
-    """Certificates of the services before `service`, the newest first, as far as the entries after a seqno tell."""
+    """Yield the certificates of the services before `service`, newest first, using only entries after `after`."""
     endorsed = _endorsements(ledger, after)
     while (before := endorsed.get(certificate_key(service))) is not None:
         yield before
@@ -22,7 +22,7 @@ def services_before(ledger: LedgerDirectory, service: str, after: int) -> Iterat
 
 
 def _endorsements(ledger: LedgerDirectory, after: int) -> dict[bytes, str]:
-    """By the key of a service that opened: the certificate of the one before."""
+    """Map the key of each service that opened to the certificate of the previous service."""
     found: dict[bytes, str] = {}
     previous: str | None = None
     for writes in _public_writes(ledger, after):
@@ -35,7 +35,7 @@ def _endorsements(ledger: LedgerDirectory, after: int) -> dict[bytes, str]:
 
 
 def _public_writes(ledger: LedgerDirectory, after: int) -> Iterator[dict[str, bytes]]:
-    """Of each entry, what it writes to public tables with one row; they end where the ledger does, or has a hole."""
+    """Yield each entry's writes to public single-row tables. Stop at the end of the ledger or at a gap."""
     at = after + 1
     while at <= ledger.last:
         try:

@@ -1,9 +1,11 @@
-"""Recovery shares: the wrapped ledger secret, split among the recovery members (CCF facts §6.6, §8.2).
+"""Recovery shares, which split the key for the ledger secret among the recovery members (CCF facts §6.6, §8.2).
 
-The latest ledger secret is wrapped (AES-256-GCM, zero nonce) with a key that nobody holds: it is derived from the
-constant term of a random polynomial over the field of 2^31-1, ten limbs wide. Points of the polynomial are the
-participants' shares; an owner gets the constant term itself. Every earlier ledger secret is encrypted with the one
-after it, so that the latest opens them all. Field, limbs, derivation and encodings are CCF's.
+The latest ledger secret is wrapped (AES-256-GCM, zero nonce) with a key that is never stored. That key is derived from
+the constant term of a random polynomial over the field of 2^31-1, ten limbs wide. Each participant's share is a point
+of the polynomial, and an owner gets the constant term itself.
+
+Each earlier ledger secret is encrypted with the next one, so the latest secret unlocks them all. The field, limbs,
+derivation and encodings match CCF's.
 """
 
 from __future__ import annotations
@@ -56,14 +58,14 @@ class Share:
 
     @classmethod
     def parse(cls, raw: bytes) -> Share:
-        """Raises ValueError unless it has the size of a share."""
+        """Raise ValueError if `raw` does not have the size of a share."""
         if len(raw) != 4 * (LIMBS + 1):
             raise ValueError(f"a share has {4 * (LIMBS + 1)} bytes, not {len(raw)}")
         x, *limbs = struct.unpack(f"<{LIMBS + 1}I", raw)
         return cls(x, tuple(limbs))
 
     def wrapping_key(self) -> bytes:
-        """Only of the secret (x = 0); ValueError of a partial share."""
+        """Derive the wrapping key from the secret (x = 0). Raise ValueError for a partial share."""
         if self.x:
             raise ValueError("cannot derive a key from a partial share")
         material = struct.pack(f"<{LIMBS}I", *self.limbs)
@@ -72,7 +74,7 @@ class Share:
 
 
 def split(threshold: int, count: int) -> tuple[Share, list[Share]]:
-    """A fresh random secret and `count` shares of it, any `threshold` of which give it back."""
+    """Return a new random secret and `count` shares of it. Any `threshold` of the shares rebuild the secret."""
     if not 1 <= threshold <= count:
         raise ValueError(f"threshold {threshold} of {count} shares")
     polynomials = [[random.randbelow(PRIME) for _ in range(threshold)] for _ in range(LIMBS)]
@@ -84,9 +86,10 @@ def split(threshold: int, count: int) -> tuple[Share, list[Share]]:
 
 
 def combine(shares: Sequence[Share], threshold: int) -> Share:
-    """The secret, by the first `threshold` shares. It is not proven to be the right one: the unwrapping shows that.
+    """Rebuild the secret from the first `threshold` shares. Only unwrapping shows whether the result is correct.
 
-    Raises ValueError if they are too few or one is there twice."""
+    Raises ValueError if there are too few shares or a duplicate.
+    """
     if len(shares) < threshold:
         raise ValueError(f"only {len(shares)} recovery shares were submitted but recovery threshold is {threshold}")
     used = shares[:threshold]
@@ -106,32 +109,32 @@ def combine(shares: Sequence[Share], threshold: int) -> Share:
 
 
 class EncryptedSecretsHistory:
-    """Collects what was ever written to the table of encrypted past ledger secrets, entry by entry.
+    """Collects every value that was written to the table of encrypted past ledger secrets.
 
-    A node feeds it every applied entry in order (`observe`) and every rollback; recovery walks it backwards.
+    A node reports each applied entry in order (`observe`), and each rollback. Recovery reads the values in reverse.
     """
 
     def __init__(self) -> None:
         self._values: list[tuple[int, Mapping[str, Any]]] = []
 
     def observe(self, seqno: int, writes: Writes) -> None:
-        """Note the entry at `seqno` (entries without that table are fine)."""
+        """Record the entry at `seqno`. An entry that does not write to the table is ignored."""
         raw = writes.get(ENCRYPTED_PAST_SECRETS, {}).get(SINGLETON)
         if raw is not None:
-            # A rekey leaves the version out: its secret is valid from the next entry on.
+            # A rekey omits the version, because its secret is valid from the next entry.
             self._values.append((seqno, {"next_version": seqno + 1, **_json(raw)}))
 
     @property
     def seqnos(self) -> tuple[int, ...]:
-        """Where each was written."""
+        """The seqno at which each value was written."""
         return tuple(at for at, _ in self._values)
 
     def restore(self, values: Sequence[tuple[int, Mapping[str, Any]]]) -> None:
-        """Begin with what a snapshot knows: `items` of the node that made it."""
+        """Restore the history from a snapshot. `values` are the `items` of the node that took the snapshot."""
         self._values = list(values)
 
     def items(self) -> tuple[tuple[int, Mapping[str, Any]], ...]:
-        """Seqno and value of each, oldest first."""
+        """Return (seqno, value) pairs, oldest first."""
         return tuple(self._values)
 
     def rollback(self, seqno: int) -> None:
@@ -139,13 +142,15 @@ class EncryptedSecretsHistory:
         self._values = [(at, value) for at, value in self._values if at <= seqno]
 
     def values(self) -> tuple[Mapping[str, Any], ...]:
-        """Oldest first; `next_version` is always present."""
+        """Return the values, oldest first. Each one has `next_version`."""
         return tuple(value for _, value in self._values)
 
 
 def issue_recovery_shares(tx: Tx, secrets: LedgerSecrets, *, new_secret: bytes | None = None) -> None:
-    """Write shares of the latest of `secrets` (of `new_secret` at a rekey) for the active recovery members, and the
-    secret before it encrypted with it. Raises RuntimeError if threshold and members do not allow it."""
+    """Write shares of the latest secret for the active recovery members, and encrypt the previous secret with it.
+
+    In a rekey, the latest secret is `new_secret`. Raises RuntimeError if the members cannot meet the threshold.
+    """
     versions = sorted(secrets)
     value: dict[str, Any] = {}
     previous: int | None
@@ -165,12 +170,15 @@ def issue_recovery_shares(tx: Tx, secrets: LedgerSecrets, *, new_secret: bytes |
 
 
 def shuffle_recovery_shares(tx: Tx, secrets: LedgerSecrets) -> None:
-    """New shares of the same, latest, ledger secret. Raises RuntimeError like `issue_recovery_shares`."""
+    """Issue new shares of the latest ledger secret. Raises RuntimeError like `issue_recovery_shares`."""
     _write_shares(tx, secrets[max(secrets)])
 
 
 def encrypted_share(tx: Tx, member_id: str) -> bytes | None:
-    """A member's share, encrypted with the member's key; None if there is none. RuntimeError before any was issued."""
+    """Return a member's share, encrypted with the member's key, or None if the member has no share.
+
+    Raises RuntimeError if no shares were ever issued.
+    """
     info = read_json(tx, RECOVERY_SHARES)
     if info is None:
         raise RuntimeError("Failed to retrieve current recovery shares info")
@@ -179,13 +187,13 @@ def encrypted_share(tx: Tx, member_id: str) -> bytes | None:
 
 
 def submit_share(tx: Tx, member_id: str, share: bytes, secrets: LedgerSecrets) -> int:
-    """Keep a member's decrypted share (encrypted with the present service's ledger secret); how many there are now."""
+    """Store a member's share, encrypted with the current ledger secret. Return the number of submitted shares."""
     write_json(tx, SUBMITTED_SHARES, _b64(_seal(secrets[max(secrets)], share)), member_id.encode())
     return sum(1 for _ in tx.items(SUBMITTED_SHARES))
 
 
 def is_full_key(share: bytes) -> bool:
-    """True if it is an owner's share, which suffices alone."""
+    """Return whether this is an owner's share, which is sufficient on its own."""
     return len(share) == 4 * (LIMBS + 1) and Share.parse(share).x == 0
 
 
@@ -195,11 +203,12 @@ def clear_submitted_shares(tx: Tx) -> None:
 
 
 def restore_ledger_secrets(tx: Tx, secrets: LedgerSecrets, history: Sequence[Mapping[str, Any]]) -> dict[int, bytes]:
-    """Combine the shares submitted so far and decrypt every ledger secret of the past services.
+    """Combine the submitted shares, and decrypt all ledger secrets of the earlier services.
 
-    `secrets` are those of the present service (submitted shares are encrypted with its latest); `history` is
-    `EncryptedSecretsHistory.values()`. Raises RuntimeError if the shares are too few or wrong, or a ledger secret
-    does not decrypt."""
+    `secrets` belong to the current service, whose latest secret encrypts the submitted shares. `history` is
+    `EncryptedSecretsHistory.values()`. Raises RuntimeError if the shares are too few or wrong, or if a ledger secret
+    does not decrypt.
+    """
     info = read_json(tx, RECOVERY_SHARES)
     if info is None or not history:
         raise RuntimeError("No recovery ledger secrets")
@@ -247,7 +256,7 @@ def _write_shares(tx: Tx, ledger_secret: bytes) -> None:
         for (member, pem), share in zip(participants.items(), shares, strict=False)
     }
     encrypted |= {member: _b64(_to_member(pem, secret.serialise())) for member, pem in owners.items()}
-    # The wrapping key wraps once in its life, so the nonce may be zero.
+    # The wrapping key is used only once, so a zero nonce is safe.
     wrapped = _seal(secret.wrapping_key(), ledger_secret, bytes(_NONCE))
     write_json(tx, RECOVERY_SHARES, {"encrypted_shares": encrypted, "wrapped_latest_ledger_secret": _b64(wrapped)})
 
@@ -260,7 +269,7 @@ def _to_member(public_key: str, plain: bytes) -> bytes:
 
 
 def _seal(key: bytes, plain: bytes, nonce: bytes | None = None) -> bytes:
-    """tag(16) nonce(12) ciphertext, as CCF lays out its GCM ciphers."""
+    """Encrypt `plain` in CCF's GCM layout: a 16-byte tag, a 12-byte nonce and the ciphertext."""
     nonce = os.urandom(_NONCE) if nonce is None else nonce
     sealed = AESGCM(key).encrypt(nonce, plain, None)
     return sealed[-_TAG:] + nonce + sealed[:-_TAG]

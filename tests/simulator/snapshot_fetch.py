@@ -17,12 +17,12 @@ _MAX_HOPS = 5
 
 
 class NotFetched(Exception):
-    """There is none, it may not be had here, or it is not what it should be."""
+    """The peer has no snapshot, does not serve it on this interface, or sent an unusable response."""
 
 
 @dataclass(frozen=True)
 class Fetcher:
-    """`context` trusts the service alone, and checks host names."""
+    """Downloads snapshots. `context` trusts only the service, and checks host names."""
 
     how: SnapshotFetch
     context: ssl.SSLContext
@@ -32,7 +32,7 @@ class Fetcher:
     log: Callable[[str], None]
 
     async def fetch(self, target: Address, *, since: int = 0) -> Path | None:
-        """The newest snapshot from `since` on, now a file of the directory; None after as many attempts as allowed."""
+        """Save the newest snapshot from `since` onward, and return its path. Return None if every attempt fails."""
         for attempt in range(self.how.attempts):
             if attempt:
                 await asyncio.sleep(self.how.interval)
@@ -43,7 +43,7 @@ class Fetcher:
         return None
 
     async def _attempt(self, target: Address, since: int) -> Path:
-        """Raises NotFetched, OSError, TimeoutError, UnprovenSnapshot."""
+        """Try one download. Raises NotFetched, OSError, TimeoutError or UnprovenSnapshot."""
         path = f"/node/snapshot?since={since}"
         for _ in range(_MAX_HOPS):
             response = await self._ask(target, path)

@@ -1,7 +1,8 @@
-"""Snapshots: the state after a signature, in a file that proves itself (CCF facts §5, §14.2).
+"""Snapshot files, which hold the state after a signature and a receipt that proves it (CCF facts §5, §14.2).
 
-The file is `snapshot_<S>_<E>.committed`: as an entry of the ledger a header with its size and the state at S, then the
-receipt of the transaction at E, which has the digest of all before it. What the state looks like inside is our own.
+A file is named `snapshot_<S>_<E>.committed`. Like a ledger entry, it starts with a header that gives the size. The
+state at S follows, and then the receipt for the transaction at E, which holds the digest of all preceding bytes. The
+encoding of the state is specific to the simulator.
 """
 
 from __future__ import annotations
@@ -42,19 +43,19 @@ BAD_SNAPSHOT = 1
 _COMMITTED = re.compile(r"snapshot_(\d+)_(\d+)\.committed")
 
 Row = tuple[str, str, int, str]
-"""Table, key and value in base64 around the seqno of the last write."""
+"""The table, the key in base64, the seqno of the last write, and the value in base64."""
 
 
 class UnprovenSnapshot(Exception):
-    """Its receipt does not hold, or is not of the service that it should be of."""
+    """The snapshot's receipt does not verify, or belongs to the wrong service."""
 
 
 class BrokenSnapshot(UnprovenSnapshot):
-    """It cannot even be taken apart."""
+    """The snapshot cannot be parsed."""
 
 
 Accepts = Callable[[Receipt, int], bool]
-"""Whether a receipt is of the right service; the seqno of its snapshot."""
+"""Takes a receipt and the seqno of its snapshot, and returns whether the receipt belongs to the right service."""
 
 
 def of_anybody(_receipt: Receipt, _seqno: int) -> bool:
@@ -63,7 +64,7 @@ def of_anybody(_receipt: Receipt, _seqno: int) -> bool:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """The state after the signature at `txid`; `private` is sealed with the ledger secret of then."""
+    """The state after the signature at `txid`. `private` is encrypted with the ledger secret for that seqno."""
 
     txid: TxID
     views: tuple[TxID, ...]
@@ -74,13 +75,13 @@ class Snapshot:
     """Tag and ciphertext."""
 
     def load_public(self, store: Store, history: EncryptedSecretsHistory) -> None:
-        """Let a fresh store begin with it; private tables are empty until `load_private`."""
+        """Load the public state into a new store. Private tables stay empty until `load_private`."""
         store.begin_at(self.txid, self.views, self.leaves)
         _put(store, self.public)
         history.restore(self.secrets_history)
 
     def load_private(self, store: Store) -> None:
-        """Add the private tables; the store's secrets know the key by now. Raises DecryptionFailed, LookupError."""
+        """Add the private tables. The store must already have the secret. Raises DecryptionFailed or LookupError."""
         key = store.secrets.key_for(self.txid.seqno)
         if key is None:
             raise LookupError(f"no ledger secret for {self.txid}")
@@ -89,7 +90,7 @@ class Snapshot:
 
 
 def serialise(store: Store, history: EncryptedSecretsHistory) -> bytes:
-    """The state as it is now, right after a signature, without a receipt."""
+    """Serialise the current state, without a receipt. Call this right after a signature."""
     rows = [(name, _text(key), seqno, _text(value)) for name, key, seqno, value in store.rows()]
     key = store.secrets.key_for(store.current.seqno)
     assert key is not None
@@ -110,15 +111,15 @@ def serialise(store: Store, history: EncryptedSecretsHistory) -> bytes:
 
 
 def committed(directory: Path) -> list[tuple[int, Path]]:
-    """The complete ones in a directory, by their seqno."""
+    """Return (seqno, path) for each committed, non-empty snapshot in a directory."""
     paths = directory.iterdir() if directory.is_dir() else ()
     return [(int(name[1]), it) for it in paths if (name := _COMMITTED.fullmatch(it.name)) and it.stat().st_size]
 
 
 def newest(directories: Iterable[Path], build: Build, accepts: Accepts = of_anybody) -> Snapshot | None:
-    """The one with the highest seqno that can be started from, if there is any.
+    """Return the usable snapshot with the highest seqno, if there is one.
 
-    Raises NodeExit if there is a newer one that cannot, and nodes of this build do not look for an older one.
+    Raises NodeExit if a newer snapshot is unusable and this build does not fall back to an older one.
     """
     found = [one for directory in directories for one in committed(directory)]
     for seqno, path in sorted(found, reverse=True):
@@ -133,7 +134,7 @@ def newest(directories: Iterable[Path], build: Build, accepts: Accepts = of_anyb
 
 
 def read(data: bytes, name: str, accepts: Accepts = of_anybody) -> Snapshot:
-    """The snapshot in a file's content. Raises UnprovenSnapshot, BrokenSnapshot."""
+    """Parse and verify the content of a snapshot file. Raises UnprovenSnapshot or BrokenSnapshot."""
     try:
         size = entry_size(data)
         receipt = receipts.read(data[size:])
@@ -168,7 +169,7 @@ def _put(store: Store, rows: Iterable[Row]) -> None:
 
 
 def _iv(txid: TxID) -> bytes:
-    """Another than that of the entry: the topmost bit of the view tells them apart."""
+    """Return the snapshot's IV. The top bit of the view is set, so that it differs from the entry's IV."""
     return struct.pack("<QI", txid.seqno, txid.view | 1 << 31)
 
 

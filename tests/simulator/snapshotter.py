@@ -1,4 +1,4 @@
-"""When a primary makes snapshots, and how they become committed (CCF facts §5, §14.3)."""
+"""Decides when a primary takes snapshots, and commits them (CCF facts §5, §14.3)."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from simulator.versions import Behaviour
 
 
 class Snapshotter:
-    """Those that a primary has begun: taken at a signature, proven by a transaction, complete when that is committed.
+    """Tracks a primary's unfinished snapshots.
 
-    Whoever is no primary any more forgets them; what is written by then stays without its suffix, and unused.
+    A snapshot is taken at a signature, proven by an evidence transaction, and complete when that transaction commits. A
+    node that loses leadership abandons its unfinished snapshots. Their files keep no suffix, and are never used.
     """
 
     def __init__(self, config: Config, replica: Replica, now: float) -> None:
@@ -30,11 +31,11 @@ class Snapshotter:
         self._proven: dict[int, Path] = {}
 
     def ask(self) -> None:
-        """One is to be made at the next signature."""
+        """Request a snapshot at the next signature."""
         self._asked = True
 
     def is_due(self, seqno: int, now: float) -> bool:
-        """Whether the state after the signature at `seqno` is to be kept; the ledger's chunk ends there."""
+        """Return whether to take a snapshot after the signature at `seqno`. If so, the ledger chunk ends there."""
         last = read_json(self._replica.store.begin(), snapshots.SNAPSHOT_EVIDENCE) or {"version": 0}
         since = seqno - max(last["version"], *self._taken, 0)
         interval = self._config.snapshot_interval
@@ -42,7 +43,7 @@ class Snapshotter:
         return self._asked or late or since >= self._config.snapshot_tx_count
 
     def take(self, now: float) -> None:
-        """Keep the state as it is now, right after a signature."""
+        """Capture the current state. Call this right after a signature."""
         self._asked = False
         self._taken_at = now
         store = self._replica.store
@@ -53,20 +54,20 @@ class Snapshotter:
         self._proven.clear()
 
     def to_prove(self, committed: int) -> dict[int, bytes]:
-        """States that are committed, by seqno: each wants a transaction that holds its digest. They are told once."""
+        """Remove and return the captured states that are committed, by seqno. Each needs an evidence transaction."""
         found = {seqno: state for seqno, state in self._taken.items() if seqno <= committed}
         for seqno in found:
             del self._taken[seqno]
         return found
 
     def write(self, seqno: int, evidence: int, state: bytes) -> None:
-        """The file of a state whose digest is in the transaction at `evidence`."""
+        """Write the file for a state whose digest is in the transaction at `evidence`."""
         path = self._proven[evidence] = self._config.snapshots_directory / f"snapshot_{seqno}_{evidence}"
         with files.replaced(path, self._config.file_mode) as file:
             file.write(state)
 
     def complete(self, committed: int) -> None:
-        """Give those their receipts whose transactions are committed."""
+        """Add the receipt and the suffix to each snapshot whose evidence transaction is committed."""
         store, ledger = self._replica.store, self._replica.ledger
         for evidence in [one for one in self._proven if one < committed]:
             path = self._proven.pop(evidence)
@@ -81,7 +82,7 @@ class Snapshotter:
 
 
 def evidence(seqno: int, state: bytes) -> tuple[Writes, bytes]:
-    """The writes of the transaction that proves a state, and the digest that its receipt shows."""
+    """Return the writes of a snapshot's evidence transaction, and the digest that its receipt shows."""
     digest = sha256(state)
     row = json.dumps({"hash": digest.hexdigest(), "version": seqno}, separators=(",", ":")).encode()
     return {snapshots.SNAPSHOT_EVIDENCE: {SINGLETON: row}}, digest.digest()

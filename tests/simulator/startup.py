@@ -1,4 +1,4 @@
-"""How a node comes into a service: `Start`, `Join`, `Recover` (CCF facts §2, §7, §8)."""
+"""The three ways in which a node enters a service: `Start`, `Join` and `Recover` (CCF facts §2, §7, §8)."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def start(node: SimulatedNode, command: StartCommand) -> None:
 
 
 async def join(node: SimulatedNode, command: JoinCommand, service_certificate: str) -> None:
-    """Ask until trusted, then follow. Raises NodeExit."""
+    """Send join requests until the node is trusted, then run as a backup. Raises NodeExit."""
     build = node.config.build
     try:
         context = tls.joiner_context(service_certificate, node.self_signed.encode(), node.key.private_pem)
@@ -174,7 +174,7 @@ def _newest_snapshot(node: SimulatedNode, accepts: Accepts = snapshots.of_anybod
 
 
 def _is_endorsed(node: SimulatedNode, previous: str, receipt: Receipt, seqno: int) -> bool:
-    """Whether a snapshot is of the service to recover, or of one that this one goes back to."""
+    """Return whether a snapshot belongs to the service that is being recovered, or to one of its predecessors."""
     if receipt.is_of(previous):
         return True
     if not node.config.build.has(Behaviour.FOLLOWS_SERVICES_TO_SNAPSHOT):
@@ -183,7 +183,7 @@ def _is_endorsed(node: SimulatedNode, previous: str, receipt: Receipt, seqno: in
 
 
 def fetcher(node: SimulatedNode, how: SnapshotFetch, service_certificate: str) -> Fetcher:
-    """What gets snapshots for a node from others of its service. Raises OSError if the certificate does not parse."""
+    """Build the client that downloads snapshots from other nodes. Raise OSError if the certificate does not parse."""
     config = node.config
     verifies = config.build.has(Behaviour.FETCH_WHEN_REFUSED)
     return Fetcher(

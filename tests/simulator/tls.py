@@ -1,4 +1,4 @@
-"""TLS of a node's interfaces: which certificate is shown, and when none is (CCF facts §1)."""
+"""TLS for a node's interfaces. An interface without a certificate yet closes its connections (CCF facts §1)."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ def server_context(certificate_pem: bytes, key_pem: bytes) -> ssl.SSLContext:
 
 
 def client_context(service_certificate_pem: str) -> ssl.SSLContext:
-    """A client that accepts only nodes endorsed by the service, under names that they are certified for."""
+    """Return a client context that accepts only nodes that the service endorsed, and checks their host names."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=service_certificate_pem)
     return context
 
 
 def joiner_context(service_certificate_pem: str, certificate_pem: bytes, key_pem: bytes) -> ssl.SSLContext:
-    """As `client_context`, with a certificate of its own."""
+    """Like `client_context`, but with a client certificate."""
     context = client_context(service_certificate_pem)
     _load(context, certificate_pem, key_pem)
     return context
 
 
 def _load(context: ssl.SSLContext, certificate_pem: bytes, key_pem: bytes) -> None:
-    # ssl reads key pairs from files only; an anonymous file in memory keeps the key off every disk
+    # `ssl` reads key pairs only from files. An anonymous in-memory file keeps the key off the disk.
     descriptor = os.memfd_create("identity")
     try:
         with os.fdopen(os.dup(descriptor), "wb") as file:
@@ -47,7 +47,7 @@ def _load(context: ssl.SSLContext, certificate_pem: bytes, key_pem: bytes) -> No
 
 
 class Listener:
-    """Accepts connections of one interface; the TLS context is asked for anew for each connection."""
+    """Accepts the connections on one interface. It gets the current TLS context for each connection."""
 
     def __init__(
         self,
@@ -71,7 +71,7 @@ class Listener:
 
     @property
     def address(self) -> Address:
-        """Where it really listens, or did before it was closed (port 0 is resolved)."""
+        """The bound address, with port 0 resolved. It remains available after the listener closes."""
         assert self._address is not None
         return self._address
 
@@ -91,7 +91,7 @@ class Listener:
         self._socket.setblocking(False)
 
     def start(self) -> None:
-        """Serve what has been accepted since `open`."""
+        """Start serving connections, including those that have queued since `open`."""
         self._accepting = asyncio.ensure_future(self._accept())
 
     def close(self) -> None:
@@ -134,7 +134,7 @@ class Listener:
 
 
 async def _refuse(connection: socket.socket) -> None:
-    """End the connection cleanly, so that the client's handshake sees an end of file."""
+    """Close the connection cleanly, so that the client's handshake sees an end of file."""
     loop = asyncio.get_running_loop()
     with contextlib.suppress(OSError, TimeoutError):
         # closing with the client's hello unread would reset the connection instead

@@ -1,7 +1,7 @@
-"""Node-to-node channels over TCP: messages that may be lost, and forwarded requests (CCF facts §3).
+"""Node-to-node channels over TCP, for best-effort messages and forwarded requests (CCF facts §3).
 
-The other end of a channel is proven (`n2n_handshake`): a node of another service cannot feed anything. A channel
-carries both directions; whoever has something to say first opens it.
+Each channel authenticates its peer (`n2n_handshake`), so a node of another service cannot send anything. A channel is
+bidirectional, and the first node that needs to send opens it.
 """
 
 from __future__ import annotations
@@ -28,12 +28,14 @@ HANDSHAKE_SECONDS = 2.0
 FIRST_BACKOFF_SECONDS = 0.05
 LAST_BACKOFF_SECONDS = 1.0
 UNACKNOWLEDGED_SECONDS = 3.0
-"""A channel whose data the other host does not acknowledge for so long is closed: after a partition it would take long
-to recover, for TCP repeats ever more rarely."""
+"""A channel closes if its data stays unacknowledged for this long.
+
+Otherwise, TCP's retransmission backoff would make it slow to recover after a partition.
+"""
 QUEUED_FRAMES = 64
-"""Kept per node while a channel is being opened."""
+"""How many frames are kept for each node while a channel is being opened."""
 BUFFERED_BYTES = 32 * 1024 * 1024
-"""Beyond this much unsent, messages are dropped."""
+"""Messages are dropped while this many bytes are waiting to be sent."""
 
 _LENGTH = struct.Struct(">I")
 _REQUEST_ID = struct.Struct(">Q")
@@ -57,8 +59,10 @@ class Transport:
         on_forward: Callable[[str, bytes], Awaitable[bytes]],
         max_message: int = 64 * 1024 * 1024,
     ) -> None:
-        """`on_message(sender id, payload)` may not block or raise. `on_forward(sender id, request)` gives the reply; if
-        it raises, the asking side gets ForwardFailed."""
+        """`on_message(sender ID, payload)` must not block or raise.
+
+        `on_forward(sender ID, request)` returns the reply. If it raises, the sender gets ForwardFailed.
+        """
         self._bind = bind
         self._published = published
         self._credentials = credentials
@@ -75,7 +79,7 @@ class Transport:
         self._stopped = False
 
     async def start(self) -> Address:
-        """Listen; returns the bound address (port 0 = chosen). Raises OSError."""
+        """Listen, and return the bound address. Port 0 selects a free port. Raises OSError."""
         self._server = await asyncio.start_server(
             self._accepted, self._bind.host or None, self._bind.port, family=socket.AF_INET
         )
@@ -98,19 +102,22 @@ class Transport:
         self._fail_waiting(None, "stopped")
 
     def associate(self, node_id: str, address: str) -> None:
-        """Where to reach a node: "host:port", resolved at each connection. Nodes that call are known without."""
+        """Record a node's "host:port", which is resolved for each connection. Callers announce their own address."""
         self._addresses[node_id] = address
 
     def is_open(self, node_id: str) -> bool:
-        """A channel to the node is open (it may be broken without having shown it yet)."""
+        """Return whether a channel to the node is open. It can be broken without that being detected yet."""
         return bool(self._channels.get(node_id))
 
     def send(self, to: str, payload: bytes) -> None:
-        """Best effort, in order while a channel lives; never blocks or raises. Dropped if the node is out of reach."""
+        """Send a message without blocking or raising.
+
+        Messages on one channel stay in order. They are dropped if the node is unreachable.
+        """
         self._post(to, _frame(_MESSAGE, payload))
 
     async def forward(self, to: str, request: bytes, *, within: float) -> bytes:
-        """Ask another node and wait at most `within` seconds for its reply. Raises ForwardFailed."""
+        """Send a request to another node, and wait up to `within` seconds for its reply. Raises ForwardFailed."""
         if self._stopped:
             raise ForwardFailed("stopped")
         number = next(self._request_ids)
@@ -145,7 +152,7 @@ class Transport:
         task.add_done_callback(self._tasks.discard)
 
     async def _call(self, node_id: str, caller: _Caller) -> None:
-        """Open a channel to the node whenever something is to be sent and none is open; for ever."""
+        """Run until cancelled, and open a channel to the node whenever frames are waiting for one."""
         backoff = FIRST_BACKOFF_SECONDS
         while True:
             await caller.wanted.wait()
@@ -196,7 +203,7 @@ class Transport:
         self._spawn(self._answer(_Channel(reader, writer, self._max_message)))
 
     async def _answer(self, channel: _Channel) -> None:
-        """The called side of a new channel, until it ends."""
+        """Authenticate an incoming channel, and read from it until it closes."""
         try:
             async with asyncio.timeout(HANDSHAKE_SECONDS):
                 their_hello = await channel.read_handshake()
@@ -266,18 +273,18 @@ class Transport:
         channel.write(_frame(kind, _REQUEST_ID.pack(number) + reply))
 
     def _fail_waiting(self, node_id: str | None, why: str) -> None:
-        """Of one node, or of all (None)."""
+        """Fail the pending forwarded requests to one node, or to all nodes if `node_id` is None."""
         for to, reply in self._waiting.values():
             if node_id in (None, to) and not reply.done():
                 reply.set_exception(ForwardFailed(f"{to}: {why}"))
 
 
 class _TooLarge(Exception):
-    """A frame that is larger than any message may be."""
+    """A frame exceeds the maximum message size."""
 
 
 class _Caller:
-    """What waits for a channel to one node."""
+    """The frames that are waiting for a channel to one node."""
 
     def __init__(self) -> None:
         self.queue: deque[bytes] = deque(maxlen=QUEUED_FRAMES)
@@ -285,7 +292,7 @@ class _Caller:
 
 
 class _Channel:
-    """One connection; `node_id` is set once proven."""
+    """One connection. `node_id` is set after the peer is authenticated."""
 
     node_id: str
 

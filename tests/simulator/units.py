@@ -10,7 +10,7 @@ _FORM = re.compile(r"\s*(\d+)\s*([A-Za-z]*)\s*")
 
 
 def size(text: str) -> int:
-    """Bytes of a size string; units are 1024-based. Raises ValueError."""
+    """Convert a size string to bytes. Units are powers of 1024. Raises ValueError."""
     number, unit = _split(text)
     if unit.upper() not in _SIZE:
         raise ValueError(f"{text!r} is not a size")
@@ -18,7 +18,7 @@ def size(text: str) -> int:
 
 
 def seconds(text: str) -> float:
-    """Seconds of a time string; a bare number counts microseconds. Raises ValueError."""
+    """Convert a time string to seconds. A number without a unit is in microseconds. Raises ValueError."""
     number, unit = _split(text)
     if unit not in _TIME:
         raise ValueError(f"{text!r} is not a time")

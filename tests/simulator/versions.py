@@ -1,10 +1,11 @@
-"""Which CCF a simulated node plays: what each version does that others do not.
+"""The differences between the CCF versions that the simulator can imitate.
 
-The one place where the simulator compares versions. It shares no code with the operator's own table, so that no mistake
-is made twice. A row names its source: a pull request or issue of microsoft/CCF (#), or the changelog, schema or section
-of the CCF facts that says it. Names of rows that nobody has seen, neither running nor in source, end in `_INFERRED`.
+This is the only module in which the simulator compares versions. It shares no code with the operator's table, so that
+one mistake cannot affect both. Each row cites its source: a pull request or issue in microsoft/CCF (#), the changelog,
+the schema, or a section of the CCF facts. A name ends in `_INFERRED` if the behaviour was not seen in a running node or
+in the source.
 
-An image's version is decided when it is built: `build.json` beside this package, written by its Dockerfile.
+An image's version is fixed at build time. The Dockerfile writes it to `build.json` next to this package.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ _STAGES = ("dev", "rc", None)
 
 @dataclass(frozen=True, order=True)
 class Version:
-    """A release, or what came before it: 7.0.0-dev5 < 7.0.0-rc0 < 7.0.0."""
+    """A release or a pre-release, ordered as 7.0.0-dev5 < 7.0.0-rc0 < 7.0.0."""
 
     release: tuple[int, int, int]
     stage: int = 2
@@ -29,7 +30,7 @@ class Version:
 
     @classmethod
     def parse(cls, text: str) -> Version:
-        """As CCF writes it, with or without `ccf-`. Raises ValueError."""
+        """Parse a CCF version, with or without the `ccf-` prefix. Raises ValueError."""
         found = _FORM.fullmatch(text)
         if found is None:
             raise ValueError(f"{text!r} is no version of CCF")
@@ -42,7 +43,7 @@ class Version:
 
     @property
     def is_lts(self) -> bool:
-        """Whether it is of the branch 6.0, whose releases run beside those of 7."""
+        """Whether this version is on the 6.0 branch, which is released in parallel with 7."""
         return self.release < (7, 0, 0)
 
     def has(self, change: Change | Behaviour) -> bool:
@@ -54,7 +55,7 @@ class Version:
 
 @dataclass(frozen=True)
 class Change:
-    """The versions that have `what`: of 7 from `since` on and before `until`, of 6.0 from `lts` on."""
+    """The versions that have `what`: in CCF 7, from `since` up to but excluding `until`, and in 6.0, from `lts`."""
 
     what: str
     source: str
@@ -75,7 +76,7 @@ def _row(
 
 @enum.verify(enum.UNIQUE)
 class Behaviour(enum.Enum):
-    """What a node does, or answers, and only some versions of it."""
+    """A behaviour that only some CCF versions have."""
 
     # The process.
     HOST_AND_ENCLAVE = _row(
@@ -170,7 +171,7 @@ class Behaviour(enum.Enum):
         lts="6.0.28",
     )
 
-    # What is asked over HTTP.
+    # HTTP endpoints.
     STORE_MUST_BE_READY = _row(
         "a joiner that is not trusted yet, and a node that replays the public ledger, answer 503 on most endpoints",
         "#8060; src/node/rpc/frontend.h",
@@ -276,18 +277,18 @@ CONFIGURATION = {
         _row("pending_node_timeout", "#8173", since="7.0.16"),
     )
 }
-"""Keys of the configuration file, and after `=` values, that not every version knows; of the others, all do."""
+"""The configuration keys, and values after `=`, that only some versions know. All versions know the rest."""
 
 QUICKJS = (
     (Version.parse(LTS), "2024-01-13"),
     (Version.parse("7.0.3"), "2025-09-13"),
     (Version.parse("7.0.15"), "2026-06-04"),
 )
-"""From which release on a node names which version of its JavaScript engine (#7849, changelog of 7.0.15)."""
+"""The JavaScript engine version that nodes report from each release onward (#7849, changelog of 7.0.15)."""
 
 
 class LedgerSignMode(enum.StrEnum):
-    """How an application has chosen, when it was linked, that ledgers are signed."""
+    """The ledger signing mode, which an application chooses at link time."""
 
     DUAL = "Dual"
     COSE_ALLOW_DUAL_JOIN = "CoseAllowDualJoin"
@@ -299,7 +300,7 @@ DEFAULT = Version.parse("7.0.24")
 
 @dataclass(frozen=True)
 class Build:
-    """What a node's executable was made from."""
+    """The CCF version and signing mode that a node's executable was built with."""
 
     version: Version = DEFAULT
     sign_mode: LedgerSignMode = LedgerSignMode.DUAL
@@ -313,12 +314,12 @@ class Build:
 
     @classmethod
     def of(cls, version: str, sign_mode: str = LedgerSignMode.DUAL) -> Build:
-        """Raises ValueError if there is no such version, or it cannot sign so."""
+        """Raise ValueError if the version is invalid or does not support the signing mode."""
         return cls(Version.parse(version), LedgerSignMode(sign_mode))
 
     @classmethod
     def installed(cls) -> Build:
-        """That of this installation: what its `build.json` says, else the default."""
+        """Return the build in this installation's `build.json`, or the default if there is no such file."""
         try:
             text = (Path(__file__).parents[1] / "build.json").read_text()
         except FileNotFoundError:
@@ -328,7 +329,7 @@ class Build:
 
     @property
     def answer(self) -> dict[str, str | bool]:
-        """Of `GET /node/version`."""
+        """The response body of `GET /node/version`."""
         quickjs = [name for since, name in QUICKJS if self.version >= since]
         return {
             "ccf_version": f"ccf-{self.version}",

@@ -16,7 +16,7 @@ class ViewHistory:
 
     @classmethod
     def of_log(cls, last: int, view_at: Callable[[int], int]) -> ViewHistory:
-        """Of a log whose entry at seqno s (1..`last`) has the view `view_at(s)`; looks at few of the entries."""
+        """Build the history of a log with the entries 1..`last`. A binary search calls `view_at` for only a few."""
         history = cls()
         seqno = 1
         while seqno <= last:
@@ -30,17 +30,17 @@ class ViewHistory:
         return tuple(self._starts)
 
     def append(self, txid: TxID) -> None:
-        """The log has grown by `txid`."""
+        """Record that `txid` was appended to the log."""
         if not self._starts or self._starts[-1].view != txid.view:
             self._starts.append(txid)
 
     def rollback(self, seqno: int) -> None:
-        """The log was cut after `seqno`."""
+        """Record that the log was truncated after `seqno`."""
         while self._starts and self._starts[-1].seqno > seqno:
             self._starts.pop()
 
     def view_at(self, seqno: int) -> int:
-        """0 before the first transaction; the last view for anything beyond the end."""
+        """Return the view of `seqno`. It is 0 before the first transaction, and the last view beyond the end."""
         index = bisect_right(self._starts, seqno, key=lambda start: start.seqno)
         return self._starts[index - 1].view if index else 0
 

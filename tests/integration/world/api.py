@@ -1,4 +1,4 @@
-"""The API server as a kubelet, a person or a test sees it: one that may do everything, and that watches."""
+"""An API server client with full permissions and watches, for the tests and their simulated kubelets."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from integration.control_plane import ControlPlane
 Raw = dict[str, Any]
 
 PACE = 0.1
-"""Seconds between two tries to reach an API server that is away."""
+"""Seconds between attempts to reach an unavailable API server."""
 
 
 class ApiError(Exception):
-    """The API server refused."""
+    """The API server returned an error."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(f"{status}: {message}")
@@ -30,14 +30,14 @@ class ApiError(Exception):
 
 @dataclass(frozen=True)
 class Change:
-    """What a watch has shown: ADDED, MODIFIED, DELETED; or LISTED with all there is, where a watch began anew."""
+    """A watch event: ADDED, MODIFIED or DELETED. When a watch starts or restarts, LISTED holds all the objects."""
 
     kind: str
     items: tuple[Raw, ...]
 
 
 class Api:
-    """Plain requests, each answered or failed within ten seconds."""
+    """Sends plain HTTP requests with a timeout of ten seconds."""
 
     def __init__(self, control_plane: ControlPlane) -> None:
         self._http = httpx.AsyncClient(
@@ -65,7 +65,7 @@ class Api:
         query: Mapping[str, str] | None = None,
         content_type: str = "application/json",
     ) -> Raw:
-        """One request. Raises ApiError, httpx.TransportError."""
+        """Send one request. Raises ApiError or httpx.TransportError."""
         content = None if body is None else json.dumps(body).encode()
         answer = await self._http.request(
             method, path, content=content, params=query, headers={"content-type": content_type}
@@ -76,15 +76,15 @@ class Api:
         return parsed
 
     async def get(self, path: str) -> Raw:
-        """An object. Raises ApiError, httpx.TransportError."""
+        """Get an object. Raises ApiError or httpx.TransportError."""
         return await self.ask("GET", path)
 
     async def patch(self, path: str, patch: Raw) -> Raw:
-        """Merge a patch. Raises ApiError, httpx.TransportError."""
+        """Apply a merge patch. Raises ApiError or httpx.TransportError."""
         return await self.ask("PATCH", path, patch, content_type="application/merge-patch+json")
 
     async def insist(self, method: str, path: str, body: Any = None, *, content_type: str = "application/json") -> None:
-        """Ask again until the API server answers; what it refuses with 404 or 409 is settled."""
+        """Retry a request until the API server answers. A 404 or 409 response counts as done."""
         while True:
             try:
                 await self.ask(method, path, body, content_type=content_type)
@@ -100,7 +100,7 @@ class Api:
                 return
 
     async def gone(self, path: str, *, within: float = 90.0) -> None:
-        """Until an object is not there any more. Raises TimeoutError."""
+        """Wait until an object no longer exists. Raises TimeoutError."""
         async with asyncio.timeout(within):
             while True:
                 try:
@@ -112,7 +112,7 @@ class Api:
                 await asyncio.sleep(PACE)
 
     async def watch(self, path: str) -> AsyncGenerator[Change, None]:
-        """All changes of a collection, for ever: after a broken watch all is listed anew."""
+        """Yield all changes to a collection indefinitely. After a watch breaks, list the collection again."""
         while True:
             try:
                 listed = await self.get(path)
@@ -123,7 +123,7 @@ class Api:
                 await asyncio.sleep(PACE)
 
     async def changes(self, path: str, since: str) -> AsyncIterator[Change]:
-        """The changes since a version, until the watch ends. Raises ApiError, httpx.TransportError."""
+        """Yield the changes after a resource version until the watch ends. Raises ApiError or httpx.TransportError."""
         query = {"watch": "true", "resourceVersion": since}
         async with self._http.stream("GET", path, params=query, timeout=None) as stream:
             if stream.status_code >= 400:

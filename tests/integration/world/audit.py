@@ -1,4 +1,4 @@
-"""What must be true of every history, whatever happened in it."""
+"""Invariants that must hold at the end of every test, whatever the test did."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from integration.world.proxy import Call
 
 
 def audit(watch: NetworkWatch, kubelet: Kubelet) -> list[str]:
-    """A sentence for each rule that was broken."""
+    """Return a message for each invariant that was violated."""
     return [
         *kubelet.shared_volumes,
         *_changed_decisions(watch.statuses()),
@@ -24,9 +24,10 @@ def audit(watch: NetworkWatch, kubelet: Kubelet) -> list[str]:
 
 
 async def unlicensed(api: Api, network: str, call: Call) -> list[str]:
-    """What is wrong with a pod's creation or deletion: the status must have said so before.
+    """Report a pod creation or deletion that the network's status did not record first.
 
-    Asked before the request is handed on, of the API server itself; `network` is the path of the network object.
+    This reads the status directly from the API server, before the proxy forwards the request. `network` is the API path
+    of the CCFNetwork.
     """
     if "/pods" not in call.path or call.method not in ("POST", "DELETE"):
         return []
@@ -34,7 +35,7 @@ async def unlicensed(api: Api, network: str, call: Call) -> list[str]:
     try:
         found = await api.get(network)
     except (ApiError, httpx.TransportError):
-        return []  # it is gone, or cannot be asked now
+        return []  # the network was deleted, or the API server is unavailable
     status, deleting = found.get("status") or {}, "deletionTimestamp" in found["metadata"]
     record = next((node for node in status.get("nodes") or [] if node["name"] == name), None)
     if call.method == "POST":
@@ -45,12 +46,12 @@ async def unlicensed(api: Api, network: str, call: Call) -> list[str]:
 
 
 def pods_made_twice(watch: NetworkWatch) -> list[str]:
-    """Names that more than one pod has borne."""
+    """Return the names that more than one pod has used."""
     return sorted(name for name, uids in watch.pod_uids.items() if len(uids) > 1)
 
 
 def _changed_decisions(statuses: list[Raw]) -> Iterator[str]:
-    """What an attempt decides it decides once."""
+    """Check that a decision in the status, such as an attempt's winner, never changes."""
     decided: dict[tuple[str, ...], object] = {}
     for status in statuses:
         for key, value in _decisions(status):
@@ -79,7 +80,7 @@ def _decisions(status: Raw) -> Iterator[tuple[tuple[str, ...], object]]:
 
 
 def _counters(statuses: list[Raw]) -> Iterator[str]:
-    """Numbers only grow."""
+    """Check that no counter decreases."""
     readers: dict[str, Callable[[Raw], int]] = {
         "nextNode": lambda s: int((s.get("counters") or {}).get("nextNode", 0)),
         "nextVolume": lambda s: int((s.get("counters") or {}).get("nextVolume", 0)),
@@ -93,7 +94,7 @@ def _counters(statuses: list[Raw]) -> Iterator[str]:
 
 
 def _open_services(kubelet: Kubelet) -> Iterator[str]:
-    """Never are two services open that can both commit."""
+    """Check that at most one open service has a primary."""
     leading = {
         node.replica.service.key.fingerprint: run.name
         for run in kubelet.runs.values()

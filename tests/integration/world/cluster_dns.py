@@ -1,4 +1,4 @@
-"""The cluster's names, in this event loop: a pod's name under its headless Service resolves to the pod's address."""
+"""Cluster DNS for this event loop. A pod's name under its headless Service resolves to the pod's address."""
 
 from __future__ import annotations
 
@@ -12,17 +12,15 @@ DOMAIN = "svc.cluster.local"
 
 
 class ClusterDns:
-    """Names of pods; an unknown name of the cluster does not resolve, any other goes to the system's resolver."""
+    """Resolves pod names. An unknown cluster name fails, and any other name goes to the system's resolver."""
 
     def __init__(self) -> None:
         self._addresses: dict[str, str] = {}
 
     def publish(self, name: str, address: str) -> None:
-        """Let a name resolve."""
         self._addresses[name] = address
 
     def withdraw(self, name: str) -> None:
-        """Let it resolve no more."""
         self._addresses.pop(name, None)
 
     def address_of(self, name: str) -> str | None:
@@ -31,7 +29,7 @@ class ClusterDns:
 
     @contextmanager
     def serving(self) -> Iterator[None]:
-        """Answer for all that connects in the running event loop."""
+        """Handle all name lookups in the running event loop."""
         loop: Any = asyncio.get_running_loop()
         system = loop.getaddrinfo
 

@@ -1,4 +1,4 @@
-"""The members, and a client, of a network whose pods run in this process."""
+"""The members and a client of a network whose pods run in this process."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ FILES = ("validate.js", "apply.js", "resolve.js", "actions.js")
 
 
 ELECTION_SECONDS = 30.0
-"""Time within which there is a primary again, on a machine on which much else runs."""
+"""The time allowed for electing a new primary on a heavily loaded host."""
 
 
 class NotWritten(Exception):
-    """A node could not take a write, or hand it on: as one answers while the primary changes."""
+    """A node could neither accept nor forward a write, which happens while the primary changes."""
 
 
 @dataclass(frozen=True)
@@ -43,16 +43,16 @@ class Written:
 
 @dataclass
 class Consortium:
-    """Talks to one node at a time, over TLS that proves the service."""
+    """Calls one node at a time, over TLS that verifies the service certificate."""
 
     members: Sequence[GeneratedMember]
     operator: GeneratedMember | None = None
-    """A member that has no share, in whose name the operator may act; it is not one of `members`."""
+    """The operator member, which has no recovery share. It is not one of `members`."""
     constitution: Mapping[str, str] = field(default_factory=lambda: _constitution())
     committed: list[Written] = field(default_factory=list)
 
     def config_maps(self, network: str) -> list[dict[str, Any]]:
-        """What the manifest of a network refers to."""
+        """Return the ConfigMaps that a network's manifest refers to."""
         everybody = [*self.members, *([self.operator] if self.operator is not None else [])]
         held = {f"{member.name}_cert.pem": member.certificate_pem for member in everybody}
         keys = {f"{member.name}_enc_pubk.pem": member.encryption_public_key_pem for member in self.members}
@@ -62,7 +62,7 @@ class Consortium:
         ]
 
     async def open(self, node: SimulatedNode, certificate: str) -> None:
-        """Open a new service and install the journal, once the node shows clients a certificate of the service."""
+        """Wait until the node serves a service-endorsed certificate, then open the service and install the journal."""
         async with asyncio.timeout(ELECTION_SECONDS):
             while not await self._serves_clients(node, certificate):  # noqa: ASYNC110
                 await asyncio.sleep(0.02)  # that certificate is being committed
@@ -100,15 +100,15 @@ class Consortium:
                     return
 
     async def write(self, node: SimulatedNode, certificate: str) -> Written:
-        """Write an entry of the journal and wait until it is committed.
+        """Write a journal entry and wait until it is committed.
 
-        While the nodes elect a primary, as they may at any time on a machine that is busy, a write is refused and
-        nothing of it is done: then it is sent again, as clients of CCF do.
+        On a busy host, an election can start at any time. Nodes then refuse a write without applying it, so this method
+        retries, as CCF's clients do.
         """
         key = f"entry-{len(self.committed)}"
         async with asyncio.timeout(ELECTION_SECONDS):
             while _has_no_primary(answer := await self._post(node, certificate, key)):  # noqa: ASYNC110
-                await asyncio.sleep(0.05)  # the election itself is under way in the nodes
+                await asyncio.sleep(0.05)  # wait for the election to finish
         if answer.is_server_error:
             raise NotWritten(answer.text)
         assert answer.status_code == 200, answer.text
@@ -129,9 +129,10 @@ class Consortium:
         return await self._ask(node, certificate, "POST", "/app/journal", {"key": key, "value": f"of {key}"})
 
     async def missing(self, node: SimulatedNode, certificate: str) -> list[Written]:
-        """Entries that were committed and are not any more, or do not read back."""
+        """Return the entries that were reported as committed, but are no longer committed or have the wrong value."""
         lost = []
-        async with _connect(certificate) as http:  # a handshake costs many times what a request does
+        # Reuse one connection, because a TLS handshake costs far more than a request.
+        async with _connect(certificate) as http:
             for entry in self.committed:
                 status = await _request(http, node, "GET", f"/node/tx?transaction_id={entry.tx_id}")
                 found = await _request(http, node, "GET", f"/app/journal?key={entry.key}")
@@ -140,11 +141,11 @@ class Consortium:
         return lost
 
     async def receipt(self, node: SimulatedNode, certificate: str, tx_id: str) -> None:
-        """Have a node prove a transaction, for which it may have to read its ledger first."""
+        """Wait until a node returns a receipt for a transaction. The node may need to read its ledger first."""
         path = f"/node/receipt?transaction_id={tx_id}"
         async with asyncio.timeout(ELECTION_SECONDS):
             while (answer := await self._ask(node, certificate, "GET", path)).status_code == 202:  # noqa: ASYNC110
-                await asyncio.sleep(0.05)  # the node reads
+                await asyncio.sleep(0.05)  # the node is reading its ledger
         assert answer.status_code == 200, answer.text
 
     def client(self, node: SimulatedNode, certificate: str) -> GovernanceClient:
@@ -164,7 +165,7 @@ def _connect(certificate: str) -> httpx.AsyncClient:
 async def _request(
     http: httpx.AsyncClient, node: SimulatedNode, method: str, path: str, body: object = None
 ) -> httpx.Response:
-    """A connection of an earlier view is closed with nothing done, and the next one is good (CCF facts §1)."""
+    """Send a request, and retry if CCF refuses it because the session began in an earlier view (CCF facts §1)."""
     url = f"https://{node.address('client')}{path}"
     while True:
         answer = await http.request(method, url, json=body, extensions={"sni_hostname": _name(node)})
@@ -177,7 +178,7 @@ def _constitution() -> dict[str, str]:
 
 
 def _name(node: SimulatedNode) -> str:
-    """The name that a node is published under, which its certificate bears."""
+    """Return the node's published host name, which is also in its certificate."""
     return node.config.interfaces["client"].published.rpartition(":")[0]
 
 

@@ -1,4 +1,4 @@
-"""What stands between an operator and the nodes: a network policy, or a pod network that fails."""
+"""Simulates a NetworkPolicy or a failed pod network between an operator and the nodes."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from ccf_operator.model import names
 
 
 class Firewall:
-    """Lets through what an event loop connects to, or refuses it the nodes."""
+    """While `closed` is set, refuses an event loop's connections to the nodes' operator port."""
 
     def __init__(self) -> None:
         self.closed = False
 
     def stand_before(self, loop: asyncio.AbstractEventLoop) -> None:
-        """See all connections that are made in this loop from now on."""
+        """Intercept all connections that `loop` opens from now on."""
         watched: Any = loop
         connect = watched.sock_connect
 

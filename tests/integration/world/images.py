@@ -1,4 +1,4 @@
-"""What the image of a pod has as CCF: there are no images here, only the simulator, and which version it plays."""
+"""Maps a pod's image to a CCF version. These tests have no real images, so the simulator imitates that version."""
 
 from __future__ import annotations
 
@@ -9,13 +9,14 @@ from pathlib import Path
 from simulator.versions import Build
 
 TESTS = Path(__file__).parents[2]
-"""Where the simulator is."""
+"""The directory that contains the simulator."""
 
 
 def program(image: str) -> Build:
-    """Image `…/ccf-simulator:7.0.24` plays that version, as in a cluster; every other one `$CCF_VERSION`, if it is set.
+    """Return the build that an image contains. Raises ValueError if the version is invalid.
 
-    With `_CoseOnly` behind the version it signs so. Raises ValueError if there is no such version.
+    As in a cluster, the tag of `…/ccf-simulator:7.0.24` gives the version. Any other image uses `$CCF_VERSION` if it is
+    set. The suffix `_CoseOnly` after the version selects that signing mode.
     """
     name, _, tag = image.rpartition("/")[2].partition(":")
     version = tag if name == "ccf-simulator" else os.environ.get("CCF_VERSION")
@@ -23,7 +24,7 @@ def program(image: str) -> Build:
 
 
 def command(image: str, *arguments: str) -> tuple[str, ...]:
-    """The image's program as a process of its own. Raises ValueError as `program` does."""
+    """Return a command that runs the image's program as a separate process. Raises ValueError like `program`."""
     called = f"main(Build.of({str(program(image).version)!r}))"
     found = f"import sys; sys.path.insert(0, {str(TESTS)!r})"
     code = f"{found}; from simulator.command_line import main; from simulator.versions import Build; {called}"

@@ -1,4 +1,4 @@
-"""What may answer at a node's address instead of the node: nothing, a slow answer, or another node."""
+"""Servers that take over a node's address, and then hang, answer slowly or relay to another node."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ OPERATOR = "operator"
 
 @asynccontextmanager
 async def hung(*nodes: SimulatedNode) -> AsyncIterator[None]:
-    """Their interface for the operator accepts connections and never says a word."""
+    """Make the nodes' operator interfaces accept connections and never respond."""
 
     async def say_nothing(reader: asyncio.StreamReader, _: asyncio.StreamWriter) -> None:
         while await reader.read(65536):
@@ -37,7 +37,7 @@ async def hung(*nodes: SimulatedNode) -> AsyncIterator[None]:
 
 @asynccontextmanager
 async def dripping(node: SimulatedNode) -> AsyncIterator[None]:
-    """The node itself answers, a byte at a time, and never comes to an end."""
+    """Respond with the node's own certificate, one byte at a time, without ever finishing."""
 
     async def drip(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
@@ -56,9 +56,9 @@ async def dripping(node: SimulatedNode) -> AsyncIterator[None]:
 
 @asynccontextmanager
 async def slow(node: SimulatedNode, seconds: float) -> AsyncIterator[asyncio.Queue[str]]:
-    """The node itself takes its time for each answer to the operator; gives the address of each who comes to ask.
+    """Delay each of the node's responses to the operator. Yield a queue with the client address of each connection.
 
-    When the second comes, the operator has heard the first answers, and knows that this one is slow and not silent.
+    By the second connection, the operator has received the first responses, so it knows that the node is only slow.
     """
     interface = node.config.interfaces[OPERATOR]
     questioners: asyncio.Queue[str] = asyncio.Queue()
@@ -83,7 +83,7 @@ async def slow(node: SimulatedNode, seconds: float) -> AsyncIterator[asyncio.Que
 
 @asynccontextmanager
 async def usurped(node: SimulatedNode, by: SimulatedNode) -> AsyncIterator[None]:
-    """Another node answers at the address of this one, truthfully, and with a key of its own."""
+    """Relay the node's address to another node, which answers correctly but with its own key."""
     where, other = node.close_interface(OPERATOR), by.address(OPERATOR)
     host, port = other.rsplit(":", 1)
 

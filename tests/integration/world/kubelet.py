@@ -1,4 +1,4 @@
-"""Scheduler, volumes and kubelets of a few machines, in the test's own process."""
+"""Simulates the scheduler, volumes and kubelets of a few Kubernetes nodes in the test process."""
 
 from __future__ import annotations
 
@@ -26,14 +26,15 @@ from simulator.faults import Faults
 
 _subnets = itertools.count(os.getpid() * 7)
 _claims: list[socket.socket] = []
-"""Bound as long as the process lives."""
+"""Sockets that reserve subnets. They stay bound until the process exits."""
 
 
 @dataclass
 class Kubelet:
-    """Runs every pod of one namespace. A claim gets the next machine when it is first used, and stays there.
+    """Runs every pod in one namespace.
 
-    A machine that is cordoned takes no new pods.
+    A PVC is assigned to the next Kubernetes node when it is first used, and stays there. A cordoned Kubernetes node
+    accepts no new pods.
     """
 
     api: Api
@@ -44,18 +45,18 @@ class Kubelet:
     faults_of: Callable[[Raw], Faults] = field(default=lambda _: Faults())
     trouble: Trouble = field(default_factory=Trouble)
     reclaim_policy: str = "Retain"
-    """Of the volumes it makes for claims."""
+    """The reclaim policy of the volumes that it provisions."""
     schedules: bool = True
     """Whether it assigns pods to Kubernetes nodes itself. If not, it waits for the real scheduler."""
     runs: dict[str, PodRun] = field(default_factory=dict)
-    """By name of the pod: the last one of that name."""
+    """The latest pod of each name."""
     shared_volumes: list[str] = field(default_factory=list)
-    """A sentence for each process that was started on a volume on which another still ran."""
+    """A message for each process that started on a volume that another process was still using."""
     random: Random = field(default_factory=lambda: Random(11))
     _tasks: dict[str, asyncio.Task[None]] = field(default_factory=dict)
     _homes: dict[str, str] = field(default_factory=dict)
     _roots: dict[str, Path] = field(default_factory=dict)
-    """Of the volumes it made, by the UIDs of their claims."""
+    """The directories of the provisioned volumes, by PVC UID."""
 
     _logs: asyncio.Server | None = None
 
@@ -63,7 +64,7 @@ class Kubelet:
         self._addresses = (f"{subnet}.{host}" for subnet in iter(_claim_subnet, None) for host in range(1, 254))
 
     async def register(self) -> None:
-        """Let the machines be known to Kubernetes, and where the logs of their containers are had."""
+        """Start the server for container logs, and register the Kubernetes nodes."""
         self._logs = await serve_logs("127.0.0.1", self._printed, self.root)
         for machine in self.machines:
             await self.add_machine(machine)
@@ -82,12 +83,12 @@ class Kubelet:
         await self.say_ready(machine, "True")
 
     async def say_ready(self, machine: str, status: str) -> None:
-        """Set the machine's condition Ready: `True`, or `Unknown` as when its kubelet is not heard of."""
+        """Set a Kubernetes node's Ready condition to `True`, or to `Unknown` for an unreachable kubelet."""
         condition = {"type": "Ready", "status": status, "reason": "Test", "message": ""}
         await self.api.patch(f"/api/v1/nodes/{machine}/status", {"status": {"conditions": [condition]}})
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Watch and run the pods until the task is cancelled."""
         try:
             async for change in self.api.watch(f"/api/v1/namespaces/{self.namespace}/pods"):
                 for raw in change.items:
@@ -103,28 +104,28 @@ class Kubelet:
         return run.printed.get(container) if run is not None else None
 
     def kill(self, *pods: str) -> None:
-        """Let the processes of pods die, all in one moment."""
+        """Kill the processes of these pods at the same moment."""
         for pod in pods:
             node = self.runs[pod].node
             assert node is not None, f"{pod} has no process"
             node.kill()
 
     def lose(self, pod: str) -> None:
-        """Let a pod's machine lose power: its process dies and nobody tells."""
+        """Simulate a power failure for a pod: its process dies, and its kubelet reports nothing."""
         self.runs[pod].reports = False
         self.kill(pod)
 
     def reject(self, *pods: str) -> None:
-        """Let machines have been relabelled and their kubelets started anew: they reject pods whose processes run."""
+        """Reject pods whose processes still run, as a kubelet does when it restarts after its node was relabelled."""
         for pod in pods:
             self.runs[pod].reject()
 
     def volume(self, claim: str) -> Path:
-        """Root of the volume that a claim is bound to."""
+        """Return the directory of a PVC's volume."""
         return self.root / "volumes" / claim
 
     def failures(self) -> list[BaseException]:
-        """What went wrong in the kubelet itself."""
+        """Return the exceptions that the simulated kubelet itself raised."""
         ended = [task for task in self._tasks.values() if task.done() and not task.cancelled()]
         return [error for task in ended if (error := task.exception()) is not None]
 
@@ -139,7 +140,7 @@ class Kubelet:
     async def _host(self, raw: Raw) -> None:
         name, uid = raw["metadata"]["name"], raw["metadata"]["uid"]
         if raw["metadata"].get("deletionTimestamp") and not raw["spec"].get("nodeName"):
-            return  # never placed: there is nothing to end
+            return  # the pod was never scheduled, so there is nothing to stop
         if self.trouble.unscheduled:
             return
         directory = self.root / "pods" / uid
@@ -170,7 +171,7 @@ class Kubelet:
         await run.run()
 
     async def _place(self, raw: Raw, directory: Path) -> tuple[Path, str]:
-        """Root of a pod's volume, and the machine that it goes to; one without a claim can go to any."""
+        """Return a pod's volume directory and its Kubernetes node. A pod without a PVC can run on any of them."""
         claims = [
             one["persistentVolumeClaim"] for one in raw["spec"].get("volumes", ()) if "persistentVolumeClaim" in one
         ]
@@ -178,12 +179,12 @@ class Kubelet:
             return directory, self.machines[0]
         claim = claims[0]["claimName"]
         if next(one["name"] for one in raw["spec"]["volumes"] if "persistentVolumeClaim" in one) == "store":
-            return self.volume(claim), self.machines[0]  # Backups are in a directory that every machine shares.
+            return self.volume(claim), self.machines[0]  # All Kubernetes nodes share the backup directory.
         volume = await self._bind_claim(claim)
         return volume, await self._home_of(claim)
 
     async def _home_of(self, claim: str) -> str:
-        """The machine of a claim, once that takes pods."""
+        """Return the Kubernetes node of a PVC, waiting while that node is cordoned."""
         while True:
             nodes = [await self._found(f"/api/v1/nodes/{machine}") for machine in self.machines]
             cordoned = {node["metadata"]["name"] for node in nodes if node and node["spec"].get("unschedulable")}
@@ -203,9 +204,9 @@ class Kubelet:
         ]
 
     async def _bind_claim(self, claim: str) -> Path:
-        """The root of a claim's volume, which is made first as a provisioner does; the claim may come after its pod.
+        """Return the directory of a PVC's volume, and provision it if necessary. The PVC can be created after its pod.
 
-        A claim that names a volume waits for that one, and no pod is placed on a claim that is being deleted.
+        A PVC that names a volume waits for that volume. No pod is scheduled on a PVC that is being deleted.
         """
         path = f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims/{claim}"
         while True:
@@ -238,7 +239,7 @@ class Kubelet:
         return Path(found["spec"]["hostPath"]["path"])
 
     def _root_for(self, claim: str, uid: str) -> Path:
-        """What an earlier claim of the name was given is never given to another."""
+        """Return the directory for a PVC. A new PVC never gets the directory of an earlier PVC with the same name."""
         if uid not in self._roots:
             root = self.volume(claim)
             taken = root in self._roots.values()
@@ -277,13 +278,13 @@ class Kubelet:
 
 
 def _claim_subnet() -> str:
-    """The first three numbers of loopback addresses that no kubelet uses, in this process or another."""
+    """Reserve a loopback /24 subnet that no kubelet in any process uses, and return its first three octets."""
     while True:
         number = next(_subnets)
         subnet = f"127.{200 + number // 250 % 50}.{number % 250}"
         claim = socket.socket()
         try:
-            claim.bind((f"{subnet}.254", 61999))  # above what is given out by chance
+            claim.bind((f"{subnet}.254", 61999))  # above the ephemeral port range
         except OSError:
             claim.close()
             continue
@@ -292,7 +293,10 @@ def _claim_subnet() -> str:
 
 
 def _joins_beside_loser(pod: Raw, other: Raw) -> bool:
-    """A joiner writes a generation that nobody reads: it need not wait for a candidate that was not chosen."""
+    """Return whether a joiner runs alongside a losing candidate.
+
+    That is safe, because the joiner writes a generation that no other process reads.
+    """
     return bool(_role(pod) == Role.NODE.value and _role(other) == Role.CANDIDATE.value)
 
 

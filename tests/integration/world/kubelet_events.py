@@ -1,4 +1,4 @@
-"""Events as a kubelet writes them: of the older form, and patched each time the same happens again."""
+"""Writes Events as a kubelet does: with the core v1 API, and with a patch each time an event repeats."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from integration.world.api import Api, Raw
 
 @dataclass
 class KubeletEvents:
-    """What one kubelet tells of one pod (client-go `tools/record`)."""
+    """Records one kubelet's events for one pod, like client-go's `tools/record`."""
 
     api: Api
     pod: Raw
     _written: dict[tuple[str, str], Raw] = field(default_factory=dict)
 
     async def tell(self, reason: str, message: str) -> None:
-        """A warning. Raises ApiError, httpx.TransportError."""
+        """Record a Warning event. Raises ApiError or httpx.TransportError."""
         now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         metadata = self.pod["metadata"]
         path = f"/api/v1/namespaces/{metadata['namespace']}/events"

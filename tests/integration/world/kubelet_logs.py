@@ -1,4 +1,4 @@
-"""What a kubelet serves to the API server for `pods/log`, over TLS as it does."""
+"""The kubelet's TLS endpoint from which the API server reads `pods/log`."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from pathlib import Path
 from members import generate_operator_member
 
 Logs = Callable[[str, str], str | None]
-"""What a container has printed, by the names of its pod and its own; None: there is none of these names."""
+"""Takes a pod name and a container name, and returns the container's output, or None if there is no such container."""
 
 
 async def serve_logs(address: str, logs: Logs, directory: Path) -> asyncio.Server:
-    """Serve `/containerLogs/NAMESPACE/POD/CONTAINER` at a free port of an address."""
+    """Serve `/containerLogs/NAMESPACE/POD/CONTAINER` on a free port of `address`."""
     identity, own = generate_operator_member("kubelet"), directory / "kubelet.pem"
     own.write_text(identity.key_pem + identity.certificate_pem)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

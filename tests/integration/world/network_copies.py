@@ -1,6 +1,6 @@
-"""Copies of an open network: objects of their own, whose pods have the addresses of the original's nodes.
+"""Copies an open network. A copy has its own objects, but its pods have the addresses of the original's nodes.
 
-To an operator each is a network like any other, with its own connections. To open one takes ten times as long.
+The operator treats each copy as a normal network with its own connections. Opening a real one takes ten times as long.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _PATHS = {
 
 
 async def read_network(api: Api, namespace: str, name: str) -> list[Raw]:
-    """The network, and then the objects of its nodes, each after those whose UIDs it names."""
+    """Return the CCFNetwork and the objects of its nodes. Each object follows those whose UIDs it refers to."""
 
     async def read(kind: str, named: str) -> Raw:
         return await api.get(f"{_PATHS[kind].format(namespace)}/{named}")
@@ -42,9 +42,9 @@ async def read_network(api: Api, namespace: str, name: str) -> list[Raw]:
 
 
 async def copy_network(api: Api, original: list[Raw], namespace: str, name: str) -> Raw:
-    """Create what `read_network` has found under another name, where no kubelet runs, and while no operator does.
+    """Create the objects from `read_network` under another name, and return the new CCFNetwork.
 
-    Returns the network object.
+    Use a namespace that has no kubelet, and call this while no operator is running.
     """
     old = original[0]["metadata"]
     volumes = [one["metadata"]["name"] for one in original if one["kind"] == "PersistentVolume"]
@@ -78,7 +78,7 @@ async def copy_network(api: Api, original: list[Raw], namespace: str, name: str)
 
 
 async def apply_owned_objects(api: Api, network: Raw, min_available: int) -> None:
-    """Give a copy its Services, its budget and its ConfigMap for clients, as this build's operator would."""
+    """Apply a copy's Services, PodDisruptionBudget and client ConfigMap, as the current operator would."""
     owner = network_ref(network)
     identity = identity_config_map(owner, status_of(network).service)
     for manifest in (*services(owner), governance_service(owner), trusted_budget(owner, min_available), identity):

@@ -1,4 +1,4 @@
-"""All that an API server has told of one network: every version of its object, and every pod there ever was."""
+"""Records what the API server reports about one network: every version of the CCFNetwork, and every pod."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PATIENCE = 90.0
 
 @dataclass
 class NetworkWatch:
-    """What watches have shown; `until` waits for the next chapter."""
+    """The history that the watches have delivered. Use `until` to wait for a condition."""
 
     api: Api
     namespace: str
@@ -23,13 +23,13 @@ class NetworkWatch:
     versions: list[Raw] = field(default_factory=list)
     gone: bool = False
     pods: dict[str, Raw] = field(default_factory=dict)
-    """Those that exist, by name, as last seen."""
+    """The last seen state of each existing pod, by name."""
     pod_uids: dict[str, set[str]] = field(default_factory=dict)
     """Every UID that a name ever had."""
     _news: asyncio.Condition = field(default_factory=asyncio.Condition)
 
     async def follow(self) -> None:
-        """Until cancelled."""
+        """Follow the network and its pods until the task is cancelled."""
         await asyncio.gather(self._follow_network(), self._follow_pods())
 
     @property
@@ -40,18 +40,18 @@ class NetworkWatch:
 
     @property
     def attempt(self) -> Raw:
-        """The attempt that is under way; empty if none is."""
+        """The current recovery attempt, or an empty dict if there is none."""
         attempt: Raw = self.status.get("attempt") or {}
         return attempt
 
     def statuses(self) -> list[Raw]:
-        """Every status there was."""
+        """Return every status that was seen, oldest first."""
         return [version.get("status") or {} for version in self.versions]
 
     async def until(self, what: str, wanted: Callable[[NetworkWatch], Any], *, within: float = PATIENCE) -> Any:
-        """Whatever is first shown by the watch that is true, however soon it is over.
+        """Wait until `wanted` returns a true value, even for a short-lived state, and return that value.
 
-        Fails with what was waited for, and what was seen.
+        On a timeout, fail with `what` and a summary of the status.
         """
         began = time.monotonic()
         try:
@@ -65,7 +65,7 @@ class NetworkWatch:
             raise AssertionError(f"not seen in {waited:.0f} s: {what}; the status is {self.summary()}") from None
 
     def summary(self) -> Raw:
-        """The status without what fills pages."""
+        """Return the status without its long fields."""
         status = {key: self.status.get(key) for key in ("phase", "reason", "message", "readyNodes", "quorum")}
         attempt = {key: value for key, value in self.attempt.items() if key not in _LONG}
         attempt["candidates"] = [
@@ -78,7 +78,7 @@ class NetworkWatch:
         return {**status, "attempt": attempt, "nodes": nodes, "pods": sorted(self.pods)}
 
     def nodes(self, **wanted: Any) -> list[Raw]:
-        """Records of nodes with these fields; None stands for one that is not set."""
+        """Return the node records that have these field values. None matches a field that is not set."""
         return [
             node
             for node in self.status.get("nodes") or []
@@ -94,7 +94,7 @@ class NetworkWatch:
                 elif ours and (not self.versions or _version(ours[0]) != _version(self.versions[-1])):
                     self.versions.append(ours[0])
                 self._news.notify_all()
-            await asyncio.sleep(0)  # those who wait look before the next one, which may be here already
+            await asyncio.sleep(0)  # Let waiting tasks see this change, because the next one may already have arrived.
 
     async def _follow_pods(self) -> None:
         async for change in self.api.watch(f"/api/v1/namespaces/{self.namespace}/pods"):

@@ -1,4 +1,4 @@
-"""The real operator: its own clients, its own account, its own event loop, behind a proxy of its own."""
+"""Runs the real operator with its own clients, ServiceAccount and event loop, behind its own API proxy."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _numbers = itertools.count(1)
 
 @dataclass
 class ShiftedClock:
-    """The time, with all that was waited for without waiting."""
+    """A clock that tests can move forward instead of waiting."""
 
     ahead: timedelta = timedelta(0)
 
@@ -34,13 +34,12 @@ class ShiftedClock:
         return now() + self.ahead
 
     def advance(self, seconds: float) -> None:
-        """Let so many seconds have passed."""
         self.ahead += timedelta(seconds=seconds)
 
 
 @dataclass
 class RunningOperator:
-    """One life of an operator, in a thread: as it ends it cancels whatever else runs in its event loop."""
+    """One run of an operator. It needs its own thread, because it cancels all tasks in its event loop when it exits."""
 
     name: str
     proxy: ApiProxy
@@ -63,11 +62,11 @@ class RunningOperator:
         after: Hook,
         cluster_domain: str = "cluster.local",
     ) -> RunningOperator:
-        """Start one, and wait until it watches the networks."""
+        """Start an operator, and wait until it watches the networks."""
         name = f"operator-{next(_numbers)}"
         proxy = ApiProxy(control_plane, before, after)
         url = await proxy.start()
-        # Both of its clients read the variable while they start; two operators are started one after the other.
+        # Both of the operator's clients read the variable at startup, so operators must start one at a time.
         os.environ["KUBECONFIG"] = str(kubeconfig(directory / f"{name}.kubeconfig", url, control_plane.operator_token))
         settings = Settings(
             image="registry.example/ccf-operator:test",
@@ -101,7 +100,7 @@ class RunningOperator:
         return running
 
     async def kill(self) -> None:
-        """End it between any two of its steps: from this moment on it reaches nobody."""
+        """Simulate a crash between any two steps. The operator immediately loses its API server connections."""
         self.proxy.sever()
         if not self._ended.done():
             self._loop.call_soon_threadsafe(self._serving.cancel)
@@ -109,30 +108,30 @@ class RunningOperator:
         await self.proxy.close()
 
     async def stop(self) -> None:
-        """End it as it is told to end by a signal."""
+        """Shut the operator down cleanly, as a termination signal does."""
         self._loop.call_soon_threadsafe(self._stop.set)
         await self._end()
         await self.proxy.close()
 
     async def _end(self) -> None:
-        """Until it has ended; fails with what it still waits for."""
+        """Wait until the operator exits. On a timeout, fail with a list of its remaining tasks."""
         ended, _ = await asyncio.wait({asyncio.wrap_future(self._ended)}, timeout=PATIENCE)
         assert ended, f"{self.name} does not end:\n" + "\n".join(map(repr, asyncio.all_tasks(self._loop)))
 
     async def at_rest(self) -> None:
-        """Until it has asked the API server nothing for a second: it sleeps, for it never thinks as long as that."""
+        """Wait until the operator has sent no API request for a second. It is then idle, as no step takes that long."""
         asked = -1
         while asked != (asked := sum(not call.watches for call in self.proxy.calls)):  # noqa: ASYNC110
             await asyncio.sleep(1)
 
     async def has_observed(self) -> bool:
-        """Whether a pass has observed a network, and decided on it."""
+        """Return whether a reconcile has observed a network and made its decision."""
         async with plain_client() as http:
             return bool((await http.get(f"http://127.0.0.1:{self.health_port}/healthz")).json()["observed"])
 
     @property
     def writes(self) -> list[str]:
-        """What it has written, with the API server's answers."""
+        """The operator's write requests, each with its HTTP status."""
         return [f"{call} {call.status}" for call in self.proxy.calls if call.writes]
 
 

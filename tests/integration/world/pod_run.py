@@ -1,4 +1,4 @@
-"""One pod on its machine: its containers really run, `stage` as it is and CCF as the simulator, in this process."""
+"""Runs one pod's containers in this process: the real `stage` program, and the simulator in place of CCF."""
 
 from __future__ import annotations
 
@@ -38,26 +38,26 @@ KILLED = 137
 
 @dataclass
 class PodRun:
-    """What a kubelet does for one pod, from its start to its end."""
+    """Does a kubelet's work for one pod, from its start to its termination."""
 
     api: Api
     dns: ClusterDns
     raw: Raw
     address: str
     directory: Path
-    """Of the pod: what is not on a volume."""
+    """The directory for the pod's files that are not on its volume."""
     volume: Path
-    """Root of the volume that its claim is bound to."""
+    """The directory of the volume that the pod's PVC is bound to."""
     random: Random
     on_process: Callable[[PodRun], None]
-    """Called when its process is about to start."""
+    """Called just before the CCF process starts."""
     faults: Faults = field(default_factory=Faults)
     trouble: Trouble = field(default_factory=Trouble)
     node: SimulatedNode | None = None
     reports: bool = True
     """Whether its kubelet reaches the API server."""
     printed: dict[str, str] = field(default_factory=dict)
-    """What containers have printed that run as processes of their own, by their names."""
+    """The output of the containers that run as separate processes, by container name."""
     _told: asyncio.Event = field(default_factory=asyncio.Event)
     _deleted: asyncio.Event = field(default_factory=asyncio.Event)
     _status: Raw = field(default_factory=dict)
@@ -77,27 +77,27 @@ class PodRun:
 
     @property
     def claim(self) -> str:
-        """Name of the claim whose volume it writes."""
+        """The name of the PVC whose volume the pod writes to."""
         return self.volume.name
 
     @property
     def running(self) -> bool:
-        """Whether its process is there."""
+        """Whether the CCF process is running."""
         return self.node is not None and self._alive
 
     def delete(self) -> None:
-        """The pod's object is being deleted."""
+        """Signal that the Pod object is being deleted."""
         self._deleted.set()
 
     def reject(self) -> None:
-        """Report what a kubelet does that does not take the pod it finds any more; its processes run on."""
+        """Report the pod as rejected, as a kubelet does if it no longer admits it. Its processes keep running."""
         message = "Pod was rejected: Predicate NodeAffinity failed"
         none = {"initContainerStatuses": None, "containerStatuses": None, "conditions": None}
         self._status = {"phase": "Failed", "reason": "NodeAffinity", "message": message, **none}
         self._told.set()
 
     async def run(self) -> None:
-        """To the end of its containers, and if it is being deleted to that of its object."""
+        """Run the containers until they exit. Then wait for the pod's deletion, and complete it."""
         reporting = asyncio.create_task(self._report())
         try:
             [container, *_] = self.raw["spec"]["containers"]
@@ -117,13 +117,13 @@ class PodRun:
                 self.node.kill()
 
     async def _mount(self) -> None:
-        """Try until it works, or the pod is being deleted; tell of each failure."""
+        """Retry the mount until it succeeds or the pod is being deleted. Record an event for each failure."""
         events = KubeletEvents(self.api, self.raw)
         while (why := self.trouble.unmountable) is not None and not self._deleted.is_set():
             self._status = {"phase": "Pending", "hostIP": "192.0.2.1"}
             self._told.set()
             await events.tell("FailedMount", f'MountVolume.SetUp failed for volume "ledger" : {why}')
-            await interruptible_sleep(self._deleted, 0.5)  # so often it is tried
+            await interruptible_sleep(self._deleted, 0.5)  # the retry interval
 
     async def _run_containers(self) -> None:
         if not await self._configured():
@@ -140,17 +140,17 @@ class PodRun:
             await self._run_node(staged)
 
     async def _never_start(self, staged: Raw, ccf: Raw) -> None:
-        """Let the pod be Pending until it is deleted; no container of it runs then, nor did CCF ever."""
+        """Keep the pod Pending until it is deleted. No container runs in that time, and CCF never starts."""
         self._say("Pending", stage=staged, ccf=ccf)
         await self._deleted.wait()
         self._say("Failed", stage=staged, ccf=ccf)
 
     async def _stage(self) -> tuple[int, str]:
-        """Run `stage` on the volume, to its end."""
+        """Run `stage` on the volume until it exits."""
         return await self._run_program(self._container("initContainers", STAGE))
 
     async def _run_single(self, container: Raw) -> None:
-        """Run a pod that only reads its volume."""
+        """Run a helper pod that has a single container."""
         while self.raw["metadata"]["labels"].get(labels.ROLE) in self.trouble.held_roles:
             await interruptible_sleep(self._deleted, 0.05)
             if self._deleted.is_set():
@@ -158,7 +158,8 @@ class PodRun:
         if any(one["name"] == "config" for one in container["volumeMounts"]) and not await self._configured():
             return
         await self._mount_secrets()
-        if self.raw["metadata"]["labels"].get(labels.ROLE) == Role.BACKFILL.value:  # which waits to be sent something
+        # A backfill pod runs while it waits to receive data.
+        if self.raw["metadata"]["labels"].get(labels.ROLE) == Role.BACKFILL.value:
             running = _container_status(container["name"], {"running": {"startedAt": _now()}}, ready=True)
             self._status = {"phase": "Running", "podIP": self.address, "containerStatuses": [running]}
             self._status["podIPs"] = [{"ip": self.address}]
@@ -169,7 +170,7 @@ class PodRun:
         self._told.set()
 
     async def _run_command(self, container: Raw) -> None:
-        """Run the image's program with its arguments: that of the simulator, for there are no images here."""
+        """Run the image's program with the container's arguments. The simulator replaces the real image."""
         if container["image"] in self.trouble.unpullable:
             waiting = {"reason": "ImagePullBackOff", "message": f'Back-off pulling image "{container["image"]}"'}
             status = _container_status(container["name"], {"waiting": waiting}, ready=False)
@@ -190,7 +191,7 @@ class PodRun:
         self._told.set()
 
     async def _run_program(self, container: Raw) -> tuple[int, str]:
-        """Run the operator's program for volumes, to its end; its exit code and termination message."""
+        """Run the operator's stage or backup program. Return its exit code and termination message."""
         mounts = self._mounts(container)
         report = self.directory / "termination-log"
         everywhere, here = f":{names.STAGE_PORT}", f"{self.address}:{names.STAGE_PORT}"
@@ -234,7 +235,7 @@ class PodRun:
         await self.node.start()
 
     async def _until_end(self, node: SimulatedNode) -> NodeExit:
-        """How the node ended: by itself, or since the pod is being deleted."""
+        """Wait until the node exits, and stop it if the pod is deleted first. Return the reason for the exit."""
         ending = asyncio.create_task(node.wait())
         deleted = asyncio.create_task(self._deleted.wait())
         await asyncio.wait({ending, deleted}, return_when=asyncio.FIRST_COMPLETED)
@@ -244,7 +245,7 @@ class PodRun:
         return await ending
 
     async def _go(self) -> None:
-        """Report the end, then let the object go, as a kubelet does: what finalizers hold stays."""
+        """Report the final status and then delete the Pod, as a kubelet does. Finalizers can still hold the object."""
         while self._told.is_set() or not self.reports:  # noqa: ASYNC110 - the report itself is under way
             await asyncio.sleep(0.01)
         options = {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}}
@@ -266,7 +267,7 @@ class PodRun:
         self._told.set()
 
     async def _report(self) -> None:
-        """Bring the status to the API server, as soon as it can be reached; the latest wins."""
+        """Send the latest status to the API server whenever it is reachable."""
         while True:
             await self._told.wait()
             if not self.reports:
@@ -283,14 +284,14 @@ class PodRun:
         return container
 
     def _mounts(self, container: Raw) -> Callable[[str], str]:
-        """Where the paths that a container sees really are, by its volume mounts."""
+        """Return a function that maps a container's paths to host paths, according to its volume mounts."""
         sources = {"ledger": self._visible_volume(), "config": self._config, "work": self.directory}
         sources |= {"scratch": self.directory / "scratch", "store": self._store}
         where: dict[str, Path] = {}
         for mount in container["volumeMounts"]:
             where[mount["mountPath"]] = sources[mount["name"]] / mount.get("subPath", "")
             where[mount["mountPath"]].mkdir(parents=True, exist_ok=True)
-        where.setdefault(WRITABLE, self.volume)  # what is mounted below it has the paths that it has on the volume
+        where.setdefault(WRITABLE, self.volume)  # Mounts below this path have the same relative paths as on the volume.
 
         def really(path: str) -> str:
             for seen in sorted(where, key=len, reverse=True):
@@ -332,7 +333,7 @@ class PodRun:
                     (mounted / key).write_bytes(b64decode(value))
 
     async def _configured(self) -> bool:
-        """Wait until there is the pod's ConfigMap and make files of it; False if the pod is deleted meanwhile."""
+        """Wait for the pod's ConfigMap and write it out as files. Return False if the pod is deleted first."""
         volume = next(one for one in self.raw["spec"]["volumes"] if one["name"] == "config")
         path = f"/api/v1/namespaces/{self.raw['metadata']['namespace']}/configmaps/{volume['configMap']['name']}"
         while not self._deleted.is_set():
@@ -353,7 +354,7 @@ def _read(path: str) -> Any:
 
 
 def _localised(value: Any, really: Callable[[str], str], address: str) -> Any:
-    """CCF's configuration with paths of this machine, and sockets on the pod's own address; all else as it was."""
+    """Rewrite CCF's configuration to use host paths and to bind to the pod's address. Nothing else changes."""
     if isinstance(value, dict):
         return {
             key: f"{address}:{one.rpartition(':')[2]}" if key == "bind_address" else _localised(one, really, address)
@@ -372,7 +373,7 @@ def _container_status(name: str, state: Raw, *, ready: bool) -> Raw:
 
 
 def _not_located() -> Raw:
-    """What a kubelet reports at the end of a pod of the first init container, where nothing of it ever started."""
+    """Return the state that a kubelet reports for the first init container of a pod that ended before it started."""
     message = "The container could not be located when the pod was terminated"
     return {"exitCode": KILLED, "reason": "ContainerStatusUnknown", "message": message}
 

@@ -1,4 +1,4 @@
-"""What stands between one operator and the API server: it hands on every request, unless a test has other ideas."""
+"""A proxy between one operator and the API server. It forwards every request unless a test's hook intervenes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _HANDED_ON = ("authorization", "accept", "content-type", "user-agent")
 
 @dataclass
 class Call:
-    """One request of the operator, and its answer once there is one."""
+    """One request from the operator, and its response after it arrives."""
 
     method: str
     path: str
@@ -30,7 +30,7 @@ class Call:
     status: int = 0
     answer: bytes = b""
     expired: bool = False
-    """Of a watch: the API server said that it knows nothing as old as that any more (410)."""
+    """For a watch, whether the API server reported that its resource version is too old (410)."""
 
     @property
     def watches(self) -> bool:
@@ -42,7 +42,7 @@ class Call:
 
     @property
     def json(self) -> Any:
-        """What it sends."""
+        """The parsed request body."""
         return json.loads(self.body)
 
     def __str__(self) -> str:
@@ -50,11 +50,11 @@ class Call:
 
 
 class Severed(Exception):
-    """Raised by a hook: the operator's connection breaks, and it never learns what became of its request."""
+    """A hook raises this to break the connection, so the operator never learns the result of its request."""
 
 
 class Refused(Exception):
-    """Raised by a hook: the operator gets this status for an answer."""
+    """A hook raises this to answer the operator with `status`."""
 
     def __init__(self, status: int) -> None:
         super().__init__(f"status {status}")
@@ -65,12 +65,15 @@ Hook = Callable[[Call], Awaitable[None]]
 
 
 async def nothing(_: Call) -> None:
-    """Hand on."""
+    """The default hook, which lets the request through."""
 
 
 @dataclass
 class ApiProxy:
-    """An HTTP server on loopback. `before` runs before a request is handed on, `after` before its answer is."""
+    """An HTTP proxy on loopback.
+
+    `before` runs before it forwards a request, and `after` before it returns a response.
+    """
 
     control_plane: ControlPlane
     before: Hook = nothing
@@ -82,10 +85,10 @@ class ApiProxy:
     _dead: bool = False
     _abandoned: int = 0
     _under_way: set[asyncio.Task[web.StreamResponse]] = field(default_factory=set)
-    """Writes whose sender has given up waiting."""
+    """Writes that are still in progress although the operator stopped waiting for them."""
 
     async def start(self) -> str:
-        """Listen; the URL."""
+        """Start listening, and return the URL."""
         tls = ssl.create_default_context(cafile=str(self.control_plane.certificate))
         self._http = aiohttp.ClientSession(
             self.control_plane.url,
@@ -103,7 +106,7 @@ class ApiProxy:
         return f"http://{host}:{port}"
 
     async def close(self) -> None:
-        """Stop listening; a second time does nothing."""
+        """Stop listening. It is safe to call this twice."""
         self.sever()
         for late in self._under_way:
             late.cancel()
@@ -112,16 +115,16 @@ class ApiProxy:
         await self._http.close()
 
     def sever(self) -> None:
-        """Break all connections, for ever: the operator behind it is as good as dead to everyone."""
+        """Break all connections permanently, so that the operator appears to be dead."""
         self._dead = True
         self._break(lambda _: True)
 
     def break_watches(self) -> int:
-        """Break every watch that is open, in the middle of its stream; how many those were."""
+        """Break every open watch in the middle of its stream, and return how many there were."""
         return self._break(lambda request: request.query.get("watch") == "true")
 
     async def until(self, wanted: Callable[[Call], bool], *, within: float = 60.0) -> Call:
-        """The first request, from the first one on, that is wanted and has been answered."""
+        """Return the first answered request that matches `wanted`, including past requests. Wait if there is none."""
         async with asyncio.timeout(within), self._heard:
             while True:
                 for call in self.calls:
@@ -131,11 +134,11 @@ class ApiProxy:
 
     @property
     def gave_up(self) -> int:
-        """How many answers the operator has not waited for."""
+        """The number of requests that the operator abandoned before their responses arrived."""
         return self._abandoned
 
     async def abandoned(self, *, within: float = 60.0) -> None:
-        """Until the operator gives up waiting for an answer, from now on."""
+        """Wait until the operator next abandons a request."""
         before = self._abandoned
         async with asyncio.timeout(within), self._heard:
             await self._heard.wait_for(lambda: self._abandoned > before)
@@ -155,12 +158,12 @@ class ApiProxy:
         self._open.append(request)
         serving = asyncio.create_task(self._serve(call, request))
         try:
-            # A write that is on its way arrives, whether or not its sender still waits for the answer.
+            # A write that was sent still arrives, even if its sender stops waiting for the response.
             return await (asyncio.shield(serving) if call.writes else serving)
         except asyncio.CancelledError:
             self._under_way.add(serving)
             serving.add_done_callback(self._under_way.discard)
-            if not call.watches:  # kopf ends one that has been quiet for long, and begins another
+            if not call.watches:  # kopf closes a watch that has been idle for long, and opens another
                 self._abandoned += 1
             async with self._heard:
                 self._heard.notify_all()
@@ -183,7 +186,7 @@ class ApiProxy:
 
     async def _hand_on(self, call: Call, request: web.Request) -> web.StreamResponse:
         headers = {name: request.headers[name] for name in _HANDED_ON if name in request.headers}
-        headers["accept-encoding"] = "identity"  # long lists come compressed where that is taken
+        headers["accept-encoding"] = "identity"  # The API server would otherwise compress long lists.
         async with self._http.request(call.method, request.rel_url, data=call.body or None, headers=headers) as answer:
             content_type = answer.headers.get("content-type", "application/json")
             if call.watches:
@@ -209,7 +212,7 @@ class ApiProxy:
 
 
 def kubeconfig(path: Path, url: str, token: str) -> Path:
-    """A kubeconfig for who is behind the proxy."""
+    """Write a kubeconfig that points to the proxy."""
     path.write_text(
         json.dumps(
             {

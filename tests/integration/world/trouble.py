@@ -1,4 +1,4 @@
-"""What keeps pods of the test's own kubelets from becoming what they should be."""
+"""Faults that keep pods from starting or working under the simulated kubelets."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from dataclasses import dataclass, field
 
 @dataclass
 class Trouble:
-    """May be changed at any time; it concerns what comes to that point from then on."""
+    """A test can change these at any time. A change affects each pod that reaches the relevant step afterwards."""
 
     unscheduled: bool = False
-    """Whether new pods find no machine; they are not looked at again."""
+    """Whether new pods stay unscheduled. Such a pod is never retried."""
     unpullable: set[str] = field(default_factory=set)
     """Images that cannot be pulled."""
     unmountable: str | None = None
-    """Why no volume can be mounted: kubelets say so in Events, and start nothing of a pod as long as it is so."""
+    """The reason that volume mounts fail. While it is set, kubelets report it in Events and start no containers."""
     unprovisioned: set[str | None] = field(default_factory=set)
-    """Storage classes of which no volume is made; None: for claims that name none."""
+    """StorageClasses for which no volume is provisioned. None stands for PVCs without a class."""
     held_roles: set[str] = field(default_factory=set)
-    """Pods of these roles that are no nodes do not start as long as it is so."""
+    """Helper pods with these roles wait to start until the role is removed from the set."""
     copying_runtimes: set[str] = field(default_factory=set)
     """RuntimeClasses that give a pod a copy of its volume, so that its writes never reach the volume."""

@@ -1,4 +1,4 @@
-"""A namespace in which a network really lives: API server, machines, members, and the operators under test."""
+"""A test namespace with a working network: the API server, Kubernetes nodes, members and the operators under test."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from simulator.node import SimulatedNode
 NETWORK = "bank"
 _DONE = range(200, 300)
 _QUICK = {"recovery": {"quorumLossWindow": "1s"}, "certificates": {"curveId": "Secp256R1"}}
-"""A signature or a TLS handshake on CCF's default curve, P-384, takes ten times the processor time."""
+"""Tests use P-256, because a signature or TLS handshake on CCF's default curve, P-384, takes ten times the CPU time."""
 MILESTONES = [
     "Creating",
     "AwaitingOpen",
@@ -44,12 +44,12 @@ MILESTONES = [
     "AwaitingMembers",
     "RecoverySucceeded",
 ]
-"""Reasons of the events that tell of a network that was opened, lost and recovered, in their order."""
+"""The event reasons, in order, for a network that opens, loses quorum and recovers."""
 
 
 @dataclass
 class World:
-    """What a test has in its hands."""
+    """Everything that a test can control and observe."""
 
     control_plane: ControlPlane
     namespace: str
@@ -60,14 +60,14 @@ class World:
     watch: NetworkWatch
     operators: list[RunningOperator] = field(default_factory=list)
     unlicensed: list[str] = field(default_factory=list)
-    """What operators were about to do that no status had said before."""
+    """Messages about pod creations and deletions that an operator requested without recording them in the status."""
 
     @property
     def path(self) -> str:
         return f"/apis/ccf.dev/v1alpha1/namespaces/{self.namespace}/ccfnetworks/{NETWORK}"
 
     async def decide(self, action: str, token: str) -> Raw:
-        """Make a decision; its status once it is answered."""
+        """Create a recovery decision, and return its record after it appears in the network's status."""
         path = f"/apis/{labels.API_VERSION}/namespaces/{self.namespace}/{labels.DECISION_PLURAL}"
         made = await self.api.ask(
             "POST",
@@ -89,7 +89,7 @@ class World:
     async def operator(
         self, *, before: Hook = nothing, after: Hook = nothing, cluster_domain: str = "cluster.local"
     ) -> RunningOperator:
-        """Start an operator; it is ended with the world."""
+        """Start an operator. It is killed when the world is torn down."""
 
         async def check_first(call: Call) -> None:
             self.unlicensed += await unlicensed(self.api, self.path, call)
@@ -107,26 +107,26 @@ class World:
         return started
 
     def forbidden(self) -> list[str]:
-        """Requests of operators that the rights which the chart gives them do not cover.
+        """Return the operators' requests that the chart's RBAC permissions do not allow.
 
-        An API server that has just been restarted forbids everything until it has read who may do what.
+        A request that also succeeded is ignored, because a restarted API server denies everything until it loads RBAC.
         """
         calls = [call for one in self.operators for call in one.proxy.calls]
         allowed = {str(call) for call in calls if call.status in _DONE}
         return [f"{call} is forbidden" for call in calls if call.status == 403 and str(call) not in allowed]
 
     async def told(self) -> None:
-        """Until no event is left to be published."""
+        """Wait until the status has no pending events."""
         await self.watch.until("that all is told", lambda s: not s.status.get("pendingEvents"))
 
     async def milestones(self) -> list[str]:
-        """Reasons of the events about the network that are milestones, the oldest first."""
+        """Return the reasons of the network's events that are in MILESTONES, oldest first."""
         listed = await self.api.get(f"/apis/events.k8s.io/v1/namespaces/{self.namespace}/events")
         told = sorted(listed["items"], key=lambda one: str(one["eventTime"]))
         return [one["reason"] for one in told if one["reason"] in MILESTONES]
 
     def kind_of(self, call: Call) -> str:
-        """What a write does to what, without what differs from one network to the next."""
+        """Describe a write by its method, target and phases, omitting details that vary between networks."""
         body = call.json if call.body else {}
         name = body.get("metadata", {}).get("name", "") if isinstance(body, dict) and call.method == "POST" else ""
         if "events" in call.path:
@@ -136,12 +136,12 @@ class World:
         return f"{call.method} {call.path.removeprefix('/apis').removeprefix('/api')} {name} {phases}".strip()
 
     async def provide(self) -> None:
-        """Create what the network's manifest refers to."""
+        """Create the ConfigMaps that the network's manifest refers to."""
         for config_map in self.consortium.config_maps(NETWORK):
             await self.api.ask("POST", f"/api/v1/namespaces/{self.namespace}/configmaps", config_map)
 
     async def create(self, nodes: int = 3, **spec: Any) -> None:
-        """Create the network, and what its manifest refers to."""
+        """Create the network and the ConfigMaps that its manifest refers to."""
         await self.provide()
         manifest = minimal(
             NETWORK,
@@ -157,14 +157,14 @@ class World:
         await self.api.ask("POST", self.path.rpartition("/")[0], manifest)
 
     def members(self) -> list[dict[str, Any]]:
-        """The members as its manifest names them."""
+        """Return `spec.members` for the network's manifest."""
         operator = self.consortium.operator
         data = {"is_operator": True}
         listed = [member(one.name) for one in self.consortium.members]
         return [*listed, *([without_share(operator.name, data=data)] if operator is not None else [])]
 
     async def open(self, nodes: int = 3, **spec: Any) -> None:
-        """Create the network and let its members open it; done when all of its nodes serve clients."""
+        """Create the network, have the members open it, and wait until all nodes are ready."""
         await self.create(nodes, **spec)
         await self.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
         await self.watch.until("the joiners have joined", lambda s: len(joined(s)) == nodes)
@@ -172,74 +172,74 @@ class World:
         await self.running(nodes)
 
     async def delete(self) -> None:
-        """Ask for the end of the network."""
+        """Request the deletion of the network."""
         await self.api.ask("DELETE", self.path)
 
     async def trigger_pass(self) -> None:
-        """Let something happen to the network object that wakes the operator and means nothing."""
+        """Trigger a reconcile by changing an annotation that has no meaning."""
         await self.api.patch(self.path, {"metadata": {"annotations": {"looked": uuid.uuid4().hex}}})
 
     def machine(self, pod: str) -> str:
-        """The machine that a pod is on."""
+        """Return the Kubernetes node that a pod runs on."""
         return str(self.watch.pods[pod]["spec"]["nodeName"])
 
     async def running(self, nodes: int = 3) -> None:
-        """Until the network runs, with all of its nodes."""
+        """Wait until the network is Running and all its nodes are ready."""
         await self.watch.until(
             "the network runs",
             lambda s: s.status.get("phase") == "Running" and s.status.get("readyNodes") == f"{nodes}/{nodes}",
         )
 
     async def recovered(self, nodes: int = 3) -> None:
-        """Let the members accept the recovered service; done when the network runs with all of its nodes."""
+        """Have the members accept the recovered service, and wait until the network is Running with all its nodes."""
         await self.members_asked()
         winner = self.watch.attempt["winner"]
         await self.consortium.accept_recovery(self.node(winner["node"]), winner["serviceCertificate"])
         await self.running(nodes)
 
     async def members_asked(self) -> None:
-        """Until the members are asked to accept the recovered service."""
+        """Wait until the recovery attempt reaches AwaitingMembers."""
         await self.watch.until("members are asked", lambda s: s.attempt.get("phase") == "AwaitingMembers")
 
     async def write(self) -> Written:
-        """Let a client write, through any node that serves clients."""
+        """Write a journal entry through any serving node."""
         [node, *_] = [one["name"] for one in self.watch.nodes(serving=True)]
         return await self.consortium.write(self.node(node), self.certificate())
 
     async def at_rest(self) -> None:
-        """Until the nodes all hold the same ledger, and all of it is committed."""
+        """Wait until all serving nodes hold the same ledger and have committed all of it."""
         nodes = [self.node(one["name"]) for one in self.watch.nodes(serving=True)]
         async with asyncio.timeout(PATIENCE):
             while len({(*node.committed(), *node.store.current) for node in nodes}) > 1 or any(  # noqa: ASYNC110
                 node.committed() != node.store.current for node in nodes
             ):
-                await asyncio.sleep(0.02)  # what it waits for happens in the nodes
+                await asyncio.sleep(0.02)  # poll the nodes
 
     async def nothing_is_missing(self) -> None:
-        """All that clients were told is committed is there, from every node that serves them, once that has heard."""
+        """Assert that every serving node eventually has all the entries that were reported as committed."""
         for one in self.watch.nodes(serving=True):
             node, ends_at = self.node(one["name"]), time.monotonic() + PATIENCE
             while lost := await self.consortium.missing(node, self.certificate()):
                 assert time.monotonic() < ends_at, lost
-                await asyncio.sleep(0.05)  # a backup hears of a commit with the next message of its primary
+                await asyncio.sleep(0.05)  # a backup learns of a commit from the primary's next message
 
     def node(self, name: str) -> SimulatedNode:
-        """The process of a pod."""
+        """Return the simulated node that runs in a pod."""
         node = self.kubelet.runs[name].node
         assert node is not None, f"{name} has no process"
         return node
 
     def certificate(self) -> str:
-        """Of the service, as the status has it."""
+        """Return the service certificate from the status."""
         return str(self.watch.status["service"]["certificate"])
 
     def majority(self) -> list[str]:
-        """The leader and so many more that no quorum is left."""
+        """Return the primary and enough other serving nodes that the rest cannot form a quorum."""
         living = sorted(self.watch.nodes(serving=True), key=lambda one: not self.leads(one["name"]))
         return [one["name"] for one in living[: len(living) // 2 + 1]]
 
     def files(self) -> dict[str, str]:
-        """Digests of all files on all volumes."""
+        """Return the digest of every file on every volume."""
         root = self.kubelet.root / "volumes"
         return {
             str(file.relative_to(root)): hashlib.sha256(file.read_bytes()).hexdigest()
@@ -254,7 +254,7 @@ class World:
 
 
 def joined(watch: NetworkWatch) -> list[str]:
-    """Names of the nodes that are part of the service."""
+    """Return the names of the nodes that have joined the service."""
     return [one["name"] for one in watch.status.get("nodes") or [] if one.get("joinedAt")]
 
 
@@ -262,7 +262,7 @@ def joined(watch: NetworkWatch) -> list[str]:
 async def living(
     control_plane: ControlPlane, namespace: str, directory: Path, members: Sequence[GeneratedMember]
 ) -> AsyncIterator[World]:
-    """A world with three machines and no operator yet."""
+    """Yield a world with three Kubernetes nodes and no operator yet. Check the invariants on exit."""
     dns = ClusterDns()
     async with Api(control_plane) as api:
         machines = tuple(f"{namespace}-m{number}" for number in range(3))

@@ -1,4 +1,4 @@
-"""A collector of traces, in this process."""
+"""An OpenTelemetry trace collector that runs in the test process."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 
 class Collector:
-    """What has been received, and where."""
+    """An OTLP/HTTP endpoint and the spans that it has received."""
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
@@ -40,18 +40,18 @@ class Collector:
 
     @property
     def address(self) -> str:
-        """What `OTEL_EXPORTER_OTLP_ENDPOINT` takes."""
+        """The value for `OTEL_EXPORTER_OTLP_ENDPOINT`."""
         return f"http://127.0.0.1:{self._server.server_port}"
 
     def parts_of(self, name: str) -> list[list[str]]:
-        """The names of the parts of each span of this name that is part of none."""
+        """Return the names of the child spans of each root span that has this name."""
         roots = [span.span_id for span in self.spans if span.name == name and not span.parent_span_id]
         return [[span.name for span in self.spans if span.parent_span_id == root] for root in roots]
 
 
 @contextmanager
 def collecting() -> Iterator[Collector]:
-    """A collector that listens meanwhile."""
+    """Run a collector for the duration of the block."""
     collector = Collector()
     thread = threading.Thread(target=collector._server.serve_forever, daemon=True)
     thread.start()

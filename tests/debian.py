@@ -1,4 +1,4 @@
-"""Programs of Debian that a test needs, installed where they are not and can be."""
+"""Installs the Debian packages that a test needs, if they are missing and the host allows it."""
 
 from __future__ import annotations
 
@@ -11,8 +11,10 @@ import pytest
 
 
 def installed(program: str, *packages: str) -> str:
-    """The path of a program; `packages` are those it comes with, or needs. Skips the test where they are not there
-    and cannot be had."""
+    """Return the path of `program`, after installing the `packages` that provide or support it.
+
+    Skips the test if they are missing and cannot be installed.
+    """
     if not _are_there(packages):
         _install(packages)
     found = shutil.which(program)
@@ -21,8 +23,10 @@ def installed(program: str, *packages: str) -> str:
 
 
 def unpacked(directory: Path, *packages: str) -> Path:
-    """The directory with the files of packages whose installation would start a service. Skips the test where they
-    cannot be had."""
+    """Extract packages into `directory`, because installing them would start a service.
+
+    Skips the test if they cannot be downloaded.
+    """
     if shutil.which("apt-get") is None:
         pytest.skip(f"needs the files of Debian's {' '.join(packages)}")
     for command in (["apt-get", "update", "-qq"], ["apt-get", "download", "-qq", *packages]):

@@ -1,4 +1,4 @@
-"""Programs under tests/go, which judge with the very libraries that others use."""
+"""Builds the programs under tests/go, which check our output with the same Go libraries that other tools use."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from e2e.cluster.binaries import GO_BUILD, GO_ENVIRONMENT
 
 SOURCES = Path(__file__).resolve().parent / "go"
 PROGRAMS = SOURCES.parents[1] / "build" / "go"
-"""Go links no program again that is up to date here."""
+"""Go does not relink a program that is up to date in this directory."""
 _WITHOUT_INLINING = ("-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false")
 """These programs take far longer to compile than to run. The standard library keeps the flags of `GO_BUILD`."""
 _ENVIRONMENT = {**os.environ, **GO_ENVIRONMENT}
@@ -26,9 +26,9 @@ _ENVIRONMENT = {**os.environ, **GO_ENVIRONMENT}
 
 @cache
 def built(name: str, package: str = ".", tags: str = "") -> Path:
-    """The program of this name: that of tests/go, or `package` as the module there pins it.
+    """Build the program in tests/go/`name`, or the version of `package` that the module there pins.
 
-    Go keeps what it has compiled: half a minute the first time, or some for a large one.
+    Go caches the result. The first build takes half a minute, or several minutes for a large program.
     """
     if shutil.which("go") is None:
         pytest.fail("Go is not installed: some judges are libraries written in it")
@@ -43,7 +43,7 @@ def built(name: str, package: str = ".", tags: str = "") -> Path:
 
 
 def judge(program: Path, of: dict[str, Any], *arguments: str) -> Any:
-    """What a program says of one object."""
+    """Pass one object to a program as JSON, and return the program's result for it."""
     said = subprocess.run([str(program), *arguments], input=json.dumps([of]), text=True, capture_output=True)
     assert said.returncode == 0, said.stderr
     [judgement] = json.loads(said.stdout)

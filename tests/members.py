@@ -1,4 +1,4 @@
-"""Makes consortium members for tests and the demo: keys and self-signed certificates."""
+"""Generates consortium members, with keys and self-signed certificates, for the tests and the demo."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ VALIDITY = timedelta(days=365)
 
 @dataclass(frozen=True, repr=False)
 class GeneratedMember(Member):
-    """A member under a name, with what others need to know of it."""
+    """A member that also has a name, and can provide its public encryption key."""
 
     name: str = ""
 
@@ -32,21 +32,24 @@ class GeneratedMember(Member):
     def encryption_public_key_pem(self) -> str | None:
         if self.encryption_key_pem is None:
             return None
-        # Checking a key takes as long as making it, and this one was made here.
+        # Validating a key takes as long as generating it, and this module generated this one.
         private = load_pem_private_key(self.encryption_key_pem.encode(), None, unsafe_skip_rsa_key_validation=True)
         public = private.public_key()
         return public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
 
 
 def generate_member(name: str) -> GeneratedMember:
-    """A recovery member: P-384 identity valid from a day ago for a year, RSA-2048 encryption key."""
+    """Generate a recovery member with an RSA-2048 encryption key and a P-384 identity.
+
+    The certificate is valid for a year, starting one day ago.
+    """
     key = rsa.generate_private_key(65537, 2048)
     certificate, identity = _identity(name)
     return GeneratedMember(certificate, identity, _pem(key), name)
 
 
 def generate_operator_member(name: str) -> GeneratedMember:
-    """A member without an encryption key: it gets no recovery share."""
+    """Generate a member that has no encryption key, and so gets no recovery share."""
     certificate, identity = _identity(name)
     return GeneratedMember(certificate, identity, None, name)
 
@@ -54,7 +57,7 @@ def generate_operator_member(name: str) -> GeneratedMember:
 def _identity(name: str) -> tuple[str, str]:
     key = ec.generate_private_key(ec.SECP384R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    # A day early, so that a node whose clock is behind takes it, too.
+    # Start a day early, so that a node whose clock is behind also accepts the certificate.
     start = datetime.now(UTC) - timedelta(days=1)
     certificate = (
         x509.CertificateBuilder()

@@ -1,7 +1,7 @@
-"""The pages of docs/, read for the commands they show, so that tests run those and not copies of them.
+"""Reads the commands from the pages in docs/, so that tests run the documented commands instead of copies.
 
-Who runs a block is said in the page's source. `<!-- run by tests/integration/test_x.py -->` holds for every block of
-commands from there on, until the next such mark; `<!-- not run: why -->` for the next block alone.
+Comments in a page's source say which test runs each block. `<!-- run by tests/integration/test_x.py -->` applies to
+every command block until the next such comment. `<!-- not run: why -->` applies only to the next command block.
 """
 
 from __future__ import annotations
@@ -24,27 +24,27 @@ class Block:
 
     page: str
     line: int
-    """Of its opening fence, from 1."""
+    """The line number of the opening fence, starting at 1."""
     section: str
-    """The heading it stands under."""
+    """The heading that the block is under."""
     language: str
     text: str
     runner: str | None = None
     """The test that runs it, as a path from the root of the repository."""
     why_not: str | None = None
-    """Why nothing runs it."""
+    """The reason that no test runs the block."""
 
     def __str__(self) -> str:
         return f"{self.page}:{self.line}"
 
 
 def blocks(page: str) -> tuple[Block, ...]:
-    """All fenced blocks of a page, in order. `page` is a path below docs/, such as `operate/gitops.md`."""
+    """Return a page's fenced blocks in order. `page` is a path under docs/, such as `operate/gitops.md`."""
     return tuple(_blocks(page, (ROOT / "docs" / page).read_text()))
 
 
 def commands(page: str) -> tuple[Block, ...]:
-    """Those that hold commands."""
+    """Return a page's blocks that hold commands."""
     return tuple(block for block in blocks(page) if block.language in COMMANDS)
 
 
@@ -76,7 +76,7 @@ def _until_closed(lines: Iterator[tuple[int, str]]) -> Iterator[str]:
 
 @dataclass
 class Reading:
-    """A page being followed by the test that runs it, from the top: every block in its turn, none left out."""
+    """Tracks a test's progress through a page, so that it runs all its blocks in order."""
 
     page: str
     runner: str
@@ -89,7 +89,7 @@ class Reading:
         assert self.left, f"{self.page} says of no block that it is run by {runner}"
 
     def section(self, heading: str) -> Iterator[Block]:
-        """The blocks under a heading, which must be the next that has any. They count as run when they are taken."""
+        """Yield the blocks under `heading`, which must be the next section with blocks. Each then counts as run."""
         assert self.left, f"{self.page} shows no more commands"
         assert self.left[0].section == heading, f"{self.left[0]} comes first, under {self.left[0].section!r}"
         while self.left and self.left[0].section == heading:

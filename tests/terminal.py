@@ -1,4 +1,4 @@
-"""A person's terminal: a shell that goes on from one block of commands to the next, and is answered when it asks."""
+"""A user's terminal: one shell that runs successive blocks of commands and answers their prompts."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ from types import TracebackType
 from pages import Block
 
 ANSWERS = 32
-"""More than any one block asks."""
+"""The number of answers to queue, which is more than any block needs."""
 
 
 class CommandFailed(AssertionError):
-    """A command failed, or did not end in time; the message is what the block printed."""
+    """A command failed or timed out. The message includes the block's output."""
 
 
 class Terminal:
-    """bash, in which what a block exports, defines or enters holds for those after it.
+    """A bash session. Exported variables, functions and the working directory carry over from one block to the next.
 
-    A block ends at its first command that fails, and with it the shell. Standard input is a terminal on which somebody
-    answers every question with `y`; what is printed is taken as from a pipe, without colours.
+    The first command that fails ends the block and the shell. Standard input is a terminal that answers `y` to every
+    prompt. Output goes to a pipe, so it has no colours.
     """
 
     def __init__(self, directory: Path, environment: Mapping[str, str]) -> None:
@@ -62,7 +62,10 @@ class Terminal:
         os.close(self._screen)
 
     def run(self, lines: str, within: float = 120) -> str:
-        """What the lines print, on both streams. Raises CommandFailed; `within` is in seconds."""
+        """Run `lines`, and return stdout and stderr together.
+
+        `within` is a timeout in seconds. Raises CommandFailed.
+        """
         assert self._shell.stdin is not None
         termios.tcflush(self._screen, termios.TCIFLUSH)
         os.write(self._keyboard, b"y\n" * ANSWERS)
@@ -79,7 +82,7 @@ class Terminal:
             overdue.cancel()
 
     def follow(self, blocks: Iterable[Block], within: float = 120) -> str:
-        """What blocks of a page print, one after the other. Raises CommandFailed; `within` is in seconds, for each."""
+        """Run blocks in order, and return their output. `within` is in seconds for each block. Raises CommandFailed."""
         return "".join(self.run(block.text, within) for block in blocks)
 
     def _until(self, end: str, lines: str) -> str:

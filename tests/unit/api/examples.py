@@ -21,7 +21,7 @@ def full(model: type[BaseModel]) -> dict[str, Any]:
 
 
 def full_network_status() -> dict[str, Any]:
-    """The same for a network, with a candidate whose stage fits its result."""
+    """Like `full` for a network, with a candidate whose stage matches its result."""
     return with_value(full(NetworkStatus), ("attempt", "candidates", 0, "stage"), "Done")
 
 

@@ -1,4 +1,4 @@
-"""Volumes with ledgers in small chunks, and what copies them to a store in a directory."""
+"""Builds volumes whose ledgers have small chunks, and backs them up to a local directory."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def copy(volume: Path, into: BackupStore, wanted: CopyOrder, now: datetime = NOO
 
 @contextmanager
 def written_on(volume: Path, generation: int = 0) -> Iterator[WrittenService]:
-    """A service that is open, and writes to a generation of a volume."""
+    """Yield an open service that writes to one generation of a volume."""
     (volume / f"gen-{generation}" / "snapshots").mkdir(parents=True)
     service = WrittenService(volume / f"gen-{generation}" / "ledger")
     service.create()
@@ -73,6 +73,6 @@ def written_on(volume: Path, generation: int = 0) -> Iterator[WrittenService]:
 
 
 def chunk(service: WrittenService, transactions: int = 20) -> None:
-    """So many more transactions, in a chunk that is closed and committed."""
+    """Write `transactions` more transactions, then close and commit the chunk."""
     service.business(transactions)
     service.sign(end_chunk=True)

@@ -1,4 +1,4 @@
-"""The line in which a node logs what it attests."""
+"""Builds the log line in which a node prints its attestation."""
 
 from __future__ import annotations
 

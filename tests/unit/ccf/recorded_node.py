@@ -1,4 +1,4 @@
-"""A TLS server on loopback that answers as a real CCF node was recorded to, and keeps what it was sent."""
+"""A TLS server on loopback that replays the recorded responses of a real CCF node, and records its requests."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Served:
 
 
 def recorded_answers(moment: str, node: str, own_id: str) -> dict[str, Answer]:
-    """What the node answered on its Node-endorsed interface at that moment, with `own_id` in place of its id."""
+    """Return the responses of the node's Node-endorsed interface at that moment, with `own_id` as the node ID."""
     rows = [
         a
         for a in RECORDINGS
@@ -61,7 +61,10 @@ async def serve(
     expired: bool = False,
     host: str = "127.0.0.1",
 ) -> AsyncIterator[Served]:
-    """Serve `answer(path, own node id)`; None never answers, and bytes are the last that a connection carries."""
+    """Serve the results of `answer(path, own node ID)`.
+
+    For None, the server never responds. For bytes, it sends them unchanged and closes the connection.
+    """
     key = ec.generate_private_key(ec.SECP384R1())
     until = datetime.now(UTC) + timedelta(days=-1 if expired else 1)
     builder = x509.CertificateBuilder().subject_name(NAME).issuer_name(NAME).public_key(key.public_key())
@@ -111,5 +114,5 @@ async def serve(
 
 
 def from_table(table: Mapping[str, Answer | None]) -> Callable[[str, str], Answer | None]:
-    """Answers by path; 404 for the rest."""
+    """Build an `answer` function that looks up the path in `table`, and returns 404 for other paths."""
     return lambda path, _own: table.get(path, (404, b""))

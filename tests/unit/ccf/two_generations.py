@@ -1,4 +1,4 @@
-"""Two generations of a volume for tests: a service, and what a later node wrote beside it."""
+"""Builds a volume with two generations: a service's ledger, and the ledger that a later node wrote."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SIGNED = (8, 19, 30, 34)
 
 
 class Volume:
-    """`old` has a service in the files 1-8, 9-19, 20-30 and 31, which is open; `new` is what a later node wrote."""
+    """`old` holds a service in the files 1-8, 9-19 and 20-30, and the open file 31. A later node writes `new`."""
 
     def __init__(self, root: Path, ends: Collection[int] = SIGNED[:-1], chunk_size: int = MEGABYTE) -> None:
         self.root, self.old, self.new = root, root / "old", root / "new"
@@ -26,7 +26,7 @@ class Volume:
             self.service.sign(end_chunk=last in ends)
 
     def recover(self, after: int, *, closed: bool, up_to: int = 0) -> None:
-        """A recovery from the files up to one: it was all that its volume had. The service is opened."""
+        """Recover from only the committed files that end at or before `after`, and open the new service."""
         chosen = self.root / "chosen"
         chosen.mkdir()
         for path in self.old.glob("*.committed"):
@@ -42,7 +42,7 @@ class Volume:
         service.close()
 
     def join(self, after: int, up_to: int, chunk_size: int = MEGABYTE) -> None:
-        """A joiner that starts from a snapshot, and is given the entries after that anew."""
+        """Write the ledger of a joiner that starts from a snapshot at `after`, and receives the entries to `up_to`."""
         ledger = LedgerDirectory(self.new, chunk_size=chunk_size)
         ledger.begin_join(after)
         for seqno in range(after + 1, up_to + 1):

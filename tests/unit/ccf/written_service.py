@@ -1,4 +1,4 @@
-"""Ledgers written for tests in CCF's format: a service with trusted nodes, transactions, signatures, recoveries."""
+"""Writes test ledgers in CCF's format, with trusted nodes, transactions, signatures and recoveries."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ CERTIFICATES = "public:ccf.gov.nodes.endorsed_certificates"
 SERVICE = "public:ccf.gov.service.info"
 ENDORSEMENTS = "public:ccf.internal.previous_service_identity_endorsement"
 ENTRY = 20_000
-"""Bytes of a transaction."""
+"""The size in bytes of each transaction that `fill` writes."""
 CHUNK = 5_000_000
-"""Bytes after which CCF closes a file, unless it is told otherwise."""
+"""The size in bytes at which CCF closes a chunk by default."""
 
 
 def certificate(key: ec.EllipticCurvePrivateKey) -> str:
@@ -44,7 +44,7 @@ def certificate(key: ec.EllipticCurvePrivateKey) -> str:
 
 
 def endorsement(key: ec.EllipticCurvePrivateKey, endorsed: ec.EllipticCurvePublicKey) -> bytes:
-    """The row with which a service that opens endorses the key of the one before it, or its own if it is the first."""
+    """Return the row in which an opening service endorses its predecessor's key. The first endorses its own."""
     spki = endorsed.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
     protected = cbor2.dumps({1: -35, 15: {6: 1}, "ccf.v1": {"epoch.start.txid": "2.1"}})
     signed = key.sign(cbor2.dumps(["Signature1", protected, b"", spki]), ec.ECDSA(hashes.SHA384()))
@@ -54,7 +54,7 @@ def endorsement(key: ec.EllipticCurvePrivateKey, endorsed: ec.EllipticCurvePubli
 
 
 class WrittenService:
-    """One node's view of a service while it writes its ledger; `recover` begins the next service on what it finds."""
+    """Writes a service's ledger as one node does. `recover` starts the next service from the existing files."""
 
     def __init__(
         self,
@@ -84,11 +84,11 @@ class WrittenService:
         )
 
     def create(self) -> None:
-        """The first transaction of a service: itself the only node."""
+        """Write the first transaction of a service, with this node as its only node."""
         self.service_status("Opening", nodes={self.node_id: "Trusted"})
 
     def recover(self) -> None:
-        """Read what is there, and begin a new service after the last signature."""
+        """Replay the existing ledger, and start a new service after the last signature."""
         for seqno in range(1, self.ledger.last + 1):
             self.store.apply(self.ledger.read(seqno))
         signed = self.store.last_signed
@@ -101,7 +101,7 @@ class WrittenService:
         self.service_status("Recovering", nodes={**old, self.node_id: "Trusted"}, flags=EntryFlags.FORCE_CHUNK_BEFORE)
 
     def open(self, before: ec.EllipticCurvePublicKey | None = None) -> None:
-        """Open the service, which endorses the key of the one before it; without, it is the first."""
+        """Open the service, and endorse the previous service's key `before`. Omit it for the first service."""
         endorsed = before or self.signer.service_key.public_key()
         row = {"cert": self.service_certificate, "recovery_count": self.recovery_count, "status": "Open"}
         self.write(
@@ -122,7 +122,7 @@ class WrittenService:
         self.write(writes, flags)
 
     def nodes(self, changes: dict[str, str | None]) -> None:
-        """Change rows of the nodes table: status, or None to delete."""
+        """Set the status of rows in the nodes table. None deletes a row."""
         rows: dict[bytes, bytes | None] = {
             node.encode(): None if status is None else json.dumps({"status": status}).encode()
             for node, status in changes.items()
@@ -135,12 +135,12 @@ class WrittenService:
         self.ledger.append(entry.raw)
 
     def business(self, count: int) -> None:
-        """Transactions of the application, private ones."""
+        """Write `count` private application transactions."""
         for number in range(count):
             self.write({"app.records": {b"key": b"%d" % number}})
 
     def fill(self, size: int) -> None:
-        """So many bytes of large transactions, in committed files."""
+        """Write about `size` bytes of large transactions in committed files."""
         for _ in range(size // CHUNK):
             for _ in range(CHUNK // ENTRY):
                 self.write({"app.records": {b"key": os.urandom(ENTRY)}})
@@ -155,5 +155,5 @@ class WrittenService:
             self.ledger.commit(entry.txid.seqno)
 
     def close(self) -> None:
-        """The end of the process."""
+        """Close the ledger, as the exit of the process does."""
         self.ledger.close()

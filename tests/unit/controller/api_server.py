@@ -1,4 +1,4 @@
-"""As much of an API server as it takes to create objects and to list them, behind the client library's interface."""
+"""A minimal in-memory API server behind the interface of the Kubernetes client library."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _COLLECTION = re.compile("/namespaces/[^/]+/[^/]+$")
 
 @dataclass(frozen=True)
 class Answer:
-    """An answer as the client library gives it."""
+    """A response in the form that the client library returns."""
 
     status: int
     body: Raw
@@ -27,23 +27,23 @@ class Answer:
 
 @dataclass
 class ApiServer:
-    """Keeps the objects it is sent by their paths; those of the resources in `refuses` it does not take."""
+    """Stores objects by their paths. Creating a resource that is listed in `refuses` returns `refusal`."""
 
     objects: dict[str, Raw] = field(default_factory=dict)
     refuses: set[str] = field(default_factory=set)
     refusal: Answer = field(default_factory=lambda: Answer(403, {"reason": "Forbidden", "message": "exceeded quota"}))
     read: list[str] = field(default_factory=list)
-    """Paths of the objects that were asked for one by one."""
+    """The paths of the objects that were requested individually."""
     _version: int = 0
 
     def replace(self, path: str, found: Raw) -> None:
-        """Keep an object at a path, as a new version of it."""
+        """Store an object at `path` with a new resource version."""
         self._version += 1
         metadata = {"uid": f"uid-{len(self.objects)}", **found["metadata"], "resourceVersion": str(self._version)}
         self.objects[path] = {**found, "metadata": metadata}
 
     def find(self, resource: str, name: str) -> Raw | None:
-        """The object of the namespace `default`, or None."""
+        """Return an object in the namespace `default`, or None."""
         return self.objects.get(f"/api/v1/namespaces/default/{resource}/{name}")
 
     async def param_serialize(
@@ -100,7 +100,7 @@ class ApiServer:
         return version not in (None, self.objects[path]["metadata"]["resourceVersion"])
 
     def _change(self, place: str, patch: list[Raw]) -> None:
-        """Write the status of an object, as the operator does."""
+        """Apply the JSON patch with which the operator writes a status."""
         [status] = [one["value"] for one in patch if (one["op"], one["path"]) == ("add", "/status")]
         self.replace(place, {**self.objects[place], "status": status})
 

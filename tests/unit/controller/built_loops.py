@@ -1,4 +1,4 @@
-"""Loops of networks, without an API server."""
+"""Builds network loops that have no API server."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def unreachable(observation: Observation) -> Plan:
 
 
 class Built:
-    """Loops whose API server cannot be reached, so that they go on looking for it."""
+    """A factory for loops that cannot reach the API server, and so keep retrying."""
 
     def __init__(self) -> None:
         self.loops: list[NetworkLoop] = []

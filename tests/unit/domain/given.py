@@ -1,4 +1,4 @@
-"""Small builders of the frozen data that decisions are made of. Times are seconds after `START`."""
+"""Small builders for the inputs of the operator's decisions. Times are seconds after `START`."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ from ccf_operator.model.txid import TxID
 UID = "0f1e2d3c-0000-0000-0000-000000000000"
 START = datetime(2026, 1, 1, tzinfo=UTC)
 OLD, NEW = "0" * 64, "1" * 64
-"""Keys of two services."""
+"""The public keys of two services."""
 
 
 def at(seconds: float) -> datetime:
@@ -58,7 +58,7 @@ def at(seconds: float) -> datetime:
 
 
 def node_id(name: str) -> str:
-    """A CCF node id that shows whose it is."""
+    """Return a CCF node ID that is derived from `name`."""
     return name.encode().hex().ljust(64, "f")
 
 
@@ -81,7 +81,7 @@ def inputs(*problems: str) -> SpecReferences:
 
 
 def pod(name: str, **fields: Any) -> PodView:
-    """A pod whose CCF container runs; `ccf` and `stage` replace its containers."""
+    """Return a pod whose CCF container is running. Pass `ccf` or `stage` to replace a container."""
     known: dict[str, Any] = {
         "name": name,
         "uid": f"uid-{name}",
@@ -116,7 +116,7 @@ def machine(name: str = "m1", **fields: Any) -> MachineView:
 
 
 def on(name: str = "m1", boot_id: str | None = "boot-m1") -> Machine:
-    """The machine a node is on record to run on."""
+    """Return the status record of the Kubernetes node that a CCF node runs on."""
     return Machine(name=name, uid=f"uid-{name}", boot_id=boot_id)
 
 
@@ -127,7 +127,7 @@ def end(
 
 
 def record(name: str, **fields: Any) -> NodeRecord:
-    """A node that runs on a volume of its own (`v-<name>`), generation 0."""
+    """Return the record of a running node, on generation 0 of its own volume `v-<name>`."""
     known: dict[str, Any] = {
         "name": name,
         "volume": f"v-{name}",
@@ -142,7 +142,7 @@ def record(name: str, **fields: Any) -> NodeRecord:
 
 
 def made_of(name: str, image: str = "ccf:7", **fields: Any) -> NodeRecord:
-    """A node that was made for a spec with this image."""
+    """Return the record of a node that was created from a spec with this image."""
     known = {"image": image, "entrypoint": spec().command, "revision": revision_digest(spec(image=image))}
     return record(name, **{**known, **fields})
 
@@ -171,13 +171,13 @@ def claim(name: str, **fields: Any) -> ClaimView:
 
 
 def service(**fields: Any) -> ServiceStatus:
-    """A service that is open."""
+    """Return the status of an open service."""
     known: dict[str, Any] = {"status": "Open", "certificate": f"PEM {OLD}", "public_key": OLD, "opened_at": START}
     return ServiceStatus(**{**known, **fields})
 
 
 def configuration(*names: str, seqno: int = 10, pending: Iterable[Iterable[str]] = ()) -> Configuration:
-    """A committed configuration of the nodes of these names."""
+    """Return a committed configuration of the named nodes."""
     return Configuration(
         seqno=seqno,
         nodes=sorted(map(node_id, names)),
@@ -188,7 +188,7 @@ def configuration(*names: str, seqno: int = 10, pending: Iterable[Iterable[str]]
 
 
 def config(*names: str, seqno: int = 10) -> ConsensusConfig:
-    """A configuration as a node tells of it."""
+    """Return a configuration as a node reports it."""
     return ConsensusConfig(seqno, seqno, frozenset(map(node_id, names)))
 
 
@@ -212,7 +212,10 @@ def answers(
     last_signed: int = 20,
     version: str | None = None,
 ) -> NodeAnswers:
-    """What a part of a service says. Nodes are given by name. `configs` None: it has no consensus yet."""
+    """Return the responses of a node in a service.
+
+    Arguments identify nodes by name. `configs=None` means that the node has no consensus yet.
+    """
     said = (
         None
         if configs is None
@@ -260,7 +263,10 @@ def pending(name: str) -> NodeAnswers:
 
 
 def quorum(*names: str, members: Iterable[str] | None = None, **fields: Any) -> dict[str, NodeAnswers]:
-    """What the nodes of these names say where the first leads a configuration of `members` (absent: of them all)."""
+    """Return the responses of the named nodes, with the first as the primary.
+
+    The configuration consists of `members`, or by default of all the named nodes.
+    """
     configs = (config(*(names if members is None else members)),)
     acks = {name: 20 for name in names}
     return {name: answers(name, configs=configs, primary=names[0], acks=acks, **fields) for name in names}
@@ -322,7 +328,7 @@ def recovered(name: str, tx_id: str, **fields: Any) -> Candidate:
 
 
 def chosen_node(node: str, **fields: Any) -> Winner:
-    """The choice of the candidate on `v-a`, which recovered 2.20."""
+    """Return the record of a winner on volume `v-a` that recovered up to 2.20."""
     return Winner(
         **{
             "node": node,
@@ -339,7 +345,7 @@ def chosen_node(node: str, **fields: Any) -> Winner:
 
 
 def attempt(*candidates: Candidate, members: Iterable[str] = ("a", "b", "c"), **fields: Any) -> Attempt:
-    """An attempt to recover the service OLD of the nodes a, b and c."""
+    """Return an attempt to recover the service OLD, whose nodes were a, b and c by default."""
     known: dict[str, Any] = {
         "number": 1,
         "phase": AttemptPhase.RECOVERING,
@@ -369,14 +375,14 @@ def status(*nodes: NodeRecord, **fields: Any) -> NetworkStatus:
 
 
 def decision_to_start(start: Start) -> DecisionRecord:
-    """The record of the decision by which a person has started a recovery."""
+    """Return the record of the decision with which an administrator started a recovery."""
     return DecisionRecord(
         name=start.decision, uid=f"uid-of-{start.decision}", action="Start", state=DecisionState.APPLIED, at=start.at
     )
 
 
 def labels_of(record: NodeRecord) -> dict[str, str]:
-    """What the operator has labelled its pod with; trust is left out."""
+    """Return the labels that the operator sets on a node's pod, except for the trust label."""
     network = NetworkRef("bank", "default", UID)
     role = labels.Role.CANDIDATE if record.command is Command.RECOVER else labels.Role.NODE
     made = labels.node_labels(network, record.name, record.volume, record.generation, record.command.value)
@@ -384,7 +390,7 @@ def labels_of(record: NodeRecord) -> dict[str, str]:
 
 
 def observation(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Observation:
-    """An observation of a network with this status: every node that has not ended has a pod, every volume its claim."""
+    """Return an observation with this status, a pod for each node that has not ended, and a PVC for each volume."""
     known: dict[str, Any] = {
         "now": at(after),
         "namespace": "default",
@@ -405,15 +411,15 @@ def observation(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Observ
 
 
 def context(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Draft:
-    """A context of what is decided on such a pass."""
+    """Return the draft for a reconcile of `observation(of, ...)`."""
     return Draft.of(observation(of, after=after, **fields))
 
 
 def view(of: Draft, key: str = OLD) -> ServiceView:
-    """What the nodes of a service say together in this pass."""
+    """Return the combined view of a service from its nodes' responses in this reconcile."""
     return view_service(of, key, of.status.nodes)
 
 
 def quorum_without(node: str, state: Participation = Participation.SILENT) -> QuorumStatus:
-    """The verdict on a service that has a primary, and one node that does not follow it."""
+    """Return the quorum status of a service that has a primary, and one node that does not follow it."""
     return QuorumStatus(verdict=Verdict.DEGRADED, evidence=[QuorumEvidence(node=node, state=state, at=START)])

@@ -1,4 +1,4 @@
-"""Networks of every phase as objects, and how whoever waits for them must judge them."""
+"""CCFNetwork objects in every phase, with the health that deployment tools must report for each."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from unit.domain.world import World
 
 @dataclass(frozen=True)
 class Case:
-    """A network and its right judgements: kstatus', Argo CD's, and whether `kubectl wait` for Ready is over."""
+    """A network, its expected health in kstatus and Argo CD, and whether `kubectl wait` for Ready returns."""
 
     name: str
     make: Callable[[], World]
@@ -153,5 +153,5 @@ def _made(case: Case) -> dict[str, Any]:
 
 
 def object_of(case: Case) -> dict[str, Any]:
-    """The network as the API server shows it."""
+    """Return the network as the API server returns it."""
     return copy.deepcopy(_made(case))

@@ -1,4 +1,4 @@
-"""Orders that the rendering tests start from."""
+"""Builds the node orders that the rendering tests start from."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def confidential(policy: str | None = POLICY) -> dict[str, Any]:
 
 
 def spec(**changes: Any) -> CCFNetworkSpec:
-    """The least a user must write, with changes, as on the wire."""
+    """Return a minimal spec. `changes` use the field names of the manifest."""
     return CCFNetworkSpec.model_validate(
         {
             "image": "registry.example/app:7",
@@ -56,7 +56,7 @@ def spec(**changes: Any) -> CCFNetworkSpec:
 
 
 def status(command: Command) -> NetworkStatus:
-    """A status that licenses one node of this kind."""
+    """Return a status that plans one node with this command."""
     record = NodeRecord(
         name=NODE,
         volume=VOLUME,
@@ -85,7 +85,7 @@ def status(command: Command) -> NetworkStatus:
 
 
 def order_of(command: Command, /, **changes: Any) -> NodeOrder:
-    """The order of one node of this kind, with changes to the spec."""
+    """Return the order for one node with this command. `changes` apply to the spec."""
     wanted, planned = spec(**changes), status(command)
     if (interval := wanted.snapshots.time_interval) is not None:
         planned.nodes[0].snapshot_interval_ms = milliseconds(interval)

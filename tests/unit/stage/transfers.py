@@ -1,4 +1,4 @@
-"""What a joiner's volume receives in tests: from another one over a real connection, or nothing."""
+"""History sources for a joiner's volume: a transfer from another volume over a real connection, or nothing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def from_nobody(_request: HistoryRequest, _generation: Path) -> bool:
 
 
 class Carried:
-    """Receives from a volume that is sent beside it, over so many connections as senders come until one succeeds."""
+    """Receives history from `source`, which a thread sends. The sender makes up to `senders` attempts."""
 
     def __init__(
         self,
@@ -58,5 +58,5 @@ class Carried:
         try:
             return receiver.receive(request, generation)
         finally:
-            listens.set()  # a receiver that fails before it listens would leave the sender waiting for ever
+            listens.set()  # Otherwise the sender waits forever if the receiver fails before it listens.
             sender.join()

@@ -1,4 +1,4 @@
-"""Volumes for tests: directories with real ledgers in their generations, and plans for the next one."""
+"""Builds test volumes whose generations hold real ledgers, and the plans for the next generation."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def plan(generation: int, command: str = "Recover", lineage: Sequence[int] = (0,
 
 
 def put_ledger(volume: Path, generation: int, fixture: str, uid: str = UID) -> Path:
-    """A generation that a node has written: a real ledger, and the manifest of its claim."""
+    """Create a generation as a node leaves it, with a real ledger and a manifest."""
     directory = volume / f"gen-{generation}"
     directory.mkdir(parents=True)
     shutil.copytree(LEDGERS / fixture / "ledger", directory / "ledger")
@@ -52,7 +52,7 @@ def put_ledger(volume: Path, generation: int, fixture: str, uid: str = UID) -> P
 
 
 def with_snapshots(volume: Path) -> Path:
-    """An old generation of the service that was opened at entry 13, with snapshots at 42 and 167."""
+    """Create an old generation for a service that opened at entry 13 and has snapshots at 42 and 167."""
     old = put_ledger(volume, 0, "damaged/intact")
     for path in (LEDGERS / "damaged" / "snapshots-of-intact").iterdir():
         shutil.copy(path, old / "snapshots")
@@ -64,7 +64,7 @@ def names(directory: Path) -> set[str]:
 
 
 def fingerprints(directory: Path) -> dict[str, str]:
-    """Every file below a directory, by content; directories with what they hold."""
+    """Map each path under `directory` to the file's SHA-256, or to "dir" for a directory."""
     return {
         str(path.relative_to(directory)): hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else "dir"
         for path in sorted(directory.rglob("*"))
@@ -72,11 +72,11 @@ def fingerprints(directory: Path) -> dict[str, str]:
 
 
 def silent(_event: str, **_facts: object) -> None:
-    """Nobody listens."""
+    """Discard a progress event."""
 
 
 def lose_a_bit(path: Path, offset: int) -> None:
-    """Invert a bit, as a disk may; size and time of the last change stay."""
+    """Flip one bit, as a faulty disk can. The size and the modification time do not change."""
     content, times = bytearray(path.read_bytes()), path.stat()
     content[offset] ^= 1
     path.write_bytes(content)
@@ -84,13 +84,13 @@ def lose_a_bit(path: Path, offset: int) -> None:
 
 
 def surveyed(volume: Path, plan: StagePlan) -> list[object]:
-    """Stage a plan: the names of the files whose entries are read for it."""
+    """Stage a plan, and return the names of the files whose entries were read."""
     said: list[tuple[str, object]] = []
     stage(volume, plan, lambda event, **facts: said.append((event, facts.get("file"))))
     return [file for event, file in said if event == "surveying"]
 
 
 def fail_on_reading(path: Path) -> None:
-    """It is a regular file, and its first byte gives EIO."""
+    """Replace a file with a link to a regular file that returns EIO for its first byte."""
     path.unlink()
     path.symlink_to("/proc/self/mem")

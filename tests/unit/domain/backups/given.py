@@ -1,4 +1,4 @@
-"""A network, a backup of it, and its pods."""
+"""Builds a network, a backup of it and the backup's pods."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def condition(plan: BackupPlan, kind: BackupCondition = BackupCondition.COMPLETE
 
 
 def backup_pod(message: str | None = None, code: int = 0, name: str = "backup-1", **fields: Any) -> PodView:
-    """One that runs, or has ended with a message."""
+    """Return a running backup pod or, if `message` is set, one that terminated with that message."""
     running = ContainerView(running=True, started_at=START)
     ended = {"phase": "Succeeded" if code == 0 else "Failed", "scanner": ended_container(code, message=message or "")}
     return pod(name, **{**({"scanner": running} if message is None else ended), **fields})

@@ -1,4 +1,4 @@
-"""A network of two nodes whose volumes are scrubbed, for the tests of that."""
+"""Builds a network of two nodes for the tests of volume scrubbing."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def check(**fields: Any) -> LedgerCheck:
 
 
 def network(*checks: LedgerCheck | None, committed: int = 50, **fields: Any) -> NetworkStatus:
-    """Two nodes that run; `checks` are those of their volumes."""
+    """Return the status of two running nodes. `checks` are the ledger checks of their volumes."""
     volumes = [volume(f"v-{one.name}", check=it) for one, it in zip(NODES, checks or (None, None), strict=True)]
     mark = HighWaterMark(tx_id=f"2.{committed}", service="0", seen_at=START)
     known = {"phase": Phase.RUNNING, "high_water_mark": mark, "volumes": volumes}

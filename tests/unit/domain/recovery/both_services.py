@@ -1,4 +1,4 @@
-"""A service that has come back while the recovered one may have been opened."""
+"""Builds situations in which the old service has come back, and the recovered one may already be open."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ ACCEPTED = {"key": NEW, "status": "WaitingForRecoveryShares", "recovery_count": 
 
 
 def both(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> NetworkStatus:
-    """The winner r-a is chosen, its members may have voted; a and b, once taken for ended, live."""
+    """Return a status with the winner r-a, whose members may have voted.
+
+    The nodes a and b were presumed to have terminated, but are running.
+    """
     old = [record("a"), record("b"), record("c", ended=end(), released=True, stop="Fenced")]
     new = record("r-a", volume="v-new", generation=1, command=Command.RECOVER, attempt=1)
     known = attempt(
@@ -46,15 +49,17 @@ def both(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> Network
 
 
 def seen_both(of: NetworkStatus, *, old: bool = True, new: Any = None, after: float = 10) -> Observation:
-    """An observation in which a leads the service that is being recovered, and r-a the recovered one."""
+    """Return an observation in which a is the primary of the old service, and r-a of the recovered one."""
     heard = quorum("a", "b", members="abc", commit="2.24") if old else {}
     heard |= quorum("r-a", **(ACCEPTED if new is None else new))
     return observation(of, answers=heard, after=after)
 
 
 def both_lost(mark: str) -> World:
-    """The members have opened a recovered network that is lost, and so is by now the service before it, which had come
-    back meanwhile and had committed as much as this."""
+    """Return a world in which both the recovered service and the old service are lost.
+
+    The members had opened the recovered service. The old service had come back, and had committed up to `mark`.
+    """
     world = World().running()
     world.kill(*world.living())
     world.settle()

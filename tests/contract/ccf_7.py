@@ -1,4 +1,4 @@
-"""PyPI's `ccf` 7, whose offline reader ours is compared with, beside that of 6 which the other tests use."""
+"""Installs `ccf` 7 from PyPI, so that we can compare its offline ledger reader with ours. Other tests use `ccf` 6."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from pathlib import Path
 
 PACKAGES = Path(__file__).parents[1] / "ccf_7.lock"
 OLDEST_PYTHON = (3, 12)
-"""What the package declares."""
+"""The minimum version that the package declares."""
 CONDA_PYTHON = "python=3.12.15"
 COMMAND_SECONDS = 180
-"""How long a registry may keep an installation waiting before the next way is tried."""
+"""The timeout for each installation command, after which the next method is tried."""
 
 
 def install_ccf_7(directory: Path) -> Path:
-    """Make a virtual environment with the locked packages in `directory`, and return its Python.
+    """Create a virtual environment with the locked packages in `directory`, and return its Python.
 
-    That is 3.12 or newer: one of this machine, else conda-forge's. Where neither can be had it is the project's own,
-    with a warning: the reader runs on 3.11, too. Raises SubprocessError if even that fails.
+    It uses Python 3.12 or newer from this host, or else from conda-forge. If neither works, it warns and uses the
+    project's Python, because the reader also runs on 3.11. Raises SubprocessError if that fails too.
     """
     directory.mkdir(parents=True, exist_ok=True)
     environment, failures = directory / "environment", list[str]()
@@ -41,7 +41,9 @@ def install_ccf_7(directory: Path) -> Path:
 
 
 def pythons_on_path() -> Iterator[Path]:
-    """Those that are new enough, the oldest first: the locked packages have wheels for it."""
+    """Yield the interpreters that are new enough, oldest first, because the locked packages have wheels for
+    that one.
+    """
     if sys.version_info >= OLDEST_PYTHON:
         yield Path(sys.executable)
     found: dict[tuple[int, int], Path] = {}

@@ -1,6 +1,6 @@
-"""One vocabulary of events for the model of CCF that random histories rest on, and for simulated nodes.
+"""A common interface to simulated nodes and to the model of CCF that the random histories use.
 
-What a script does to both must come to the same observable state: what an operator hears when it asks each node.
+The same script must leave both in the same observable state, which is what the operator sees when it queries each node.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from unit.simulation import ccf_model
 from unit.simulation.ccf_model import Ccf, Generation, Process
 
 TICKS = 12
-"""Rounds of the model after which everything has happened that happens by itself."""
+"""The number of ticks after which the model has settled."""
 
 
 @dataclass(frozen=True)
 class Observed:
-    """What one node says, with names in place of ids and keys; what depends on luck, as who is elected, is left out."""
+    """What one node reports, with names instead of IDs and keys. It omits random outcomes, such as who is elected."""
 
     state: str | None
     service: str | None = None
@@ -35,7 +35,7 @@ class Observed:
     rows: frozenset[tuple[str, str]] = frozenset()
     open_to_clients: bool | None = None
     has_last_write: bool | None = None
-    """Whether it knows the last write to be committed."""
+    """Whether the node knows that the last write is committed."""
     created_after_last_write: bool | None = None
     """Whether its service was created on a ledger that holds the last write."""
     removable: frozenset[str] = frozenset()
@@ -45,7 +45,7 @@ class Observed:
 
 
 class Consortium(Protocol):
-    """Nodes by name, and what can happen to them."""
+    """The events that a script can apply to nodes, which it identifies by name."""
 
     async def start(self, name: str) -> None: ...
     async def join(self, name: str, target: str) -> None: ...
@@ -61,7 +61,7 @@ class Consortium(Protocol):
 
 
 def observed(said: NodeAnswers, names: dict[str, str], services: dict[str, str], last_write: TxID | None) -> Observed:
-    """`names` of node ids and `services` of public keys."""
+    """Summarise a node's responses. `names` maps node IDs to node names, and `services` maps public keys to them."""
     state = said.startup_state(Command.JOIN)  # Only joiners are observed before they are in a service.
     if said.network is None or said.consensus is None:
         return Observed(state, store_not_ready=said.store_not_ready)
@@ -84,7 +84,7 @@ def observed(said: NodeAnswers, names: dict[str, str], services: dict[str, str],
 
 
 def differences(simulated: dict[str, Observed], model: dict[str, Observed]) -> list[str]:
-    """In what the nodes' answers differ, a line for each field."""
+    """Return one line for each field in which the simulator and the model differ."""
     if simulated.keys() != model.keys():
         return [f"simulated {sorted(simulated)}, model {sorted(model)}"]
     return [
@@ -97,7 +97,7 @@ def differences(simulated: dict[str, Observed], model: dict[str, Observed]) -> l
 
 @dataclass
 class Model:
-    """The model, in which all that happens by itself happens at once."""
+    """Drives the model, which settles immediately after each event."""
 
     ccf: Ccf = field(default_factory=Ccf)
     last_write: TxID | None = None
@@ -170,7 +170,7 @@ class Model:
         self._settle()
 
     def observe(self) -> dict[str, Observed]:
-        """What each living node says."""
+        """Return what each running node reports."""
         names = {p.node_id: p.pod for p in self.ccf.processes.values()}
         services = {ccf_model.digest(f"service of {pod}"): pod for pod in self.ccf.processes}
         return {
@@ -182,7 +182,7 @@ class Model:
 
 @dataclass
 class Simulated:
-    """Simulated nodes, in which things take their time."""
+    """Drives simulated nodes, which need real time to settle."""
 
     sandbox: Sandbox
     last_write: TxID | None = None
@@ -199,7 +199,7 @@ class Simulated:
         return next(name for name, node in self.sandbox.nodes.items() if node is leader)
 
     async def _leading(self) -> RunningNode:
-        """The one that is believed by most of the living."""
+        """Wait for the node that most running nodes report as the primary, and return it."""
         found: list[RunningNode] = []
 
         async def agreed() -> bool:
@@ -279,7 +279,7 @@ class Simulated:
         await remove_row(host, int(port), leader.node.node_id, self.sandbox.nodes[name].node.node_id)
 
     async def quiet(self) -> bool:
-        """Whether all that was appended is committed, wherever there is somebody to commit it."""
+        """Return whether every node that knows a primary has committed all its entries."""
         for one in self.living.values():
             said = await self._ask(one)
             primary = said.network.primary_id if said.network is not None else None
@@ -288,7 +288,7 @@ class Simulated:
         return True
 
     async def observe(self) -> dict[str, Observed]:
-        """What each living node says."""
+        """Return what each running node reports."""
         names = {one.node.node_id: name for name, one in self.sandbox.nodes.items()}
         return {
             name: observed(await self._ask(one), names, self.services, self.last_write)

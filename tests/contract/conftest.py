@@ -10,7 +10,7 @@ from contract.sandbox import Sandbox
 
 @pytest.fixture
 async def sandbox(tmp_path: Path) -> AsyncIterator[Sandbox]:
-    """One member, quick elections and signatures; every node is stopped at the end."""
+    """A sandbox with one member and fast elections and signatures. It stops every node after the test."""
     made = Sandbox(tmp_path)
     yield made
     await made.close()

@@ -1,4 +1,4 @@
-"""What real CCF nodes answered, and how an answer is compared: status, headers, keys, types and enum values."""
+"""Loads the recorded responses of real CCF nodes, and compares status, headers, keys, types and enum values."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Any
 
 FIXTURES = Path(__file__).parents[1] / "fixtures/ccf"
 FILES = {"7.0.0-dev5": ("recordings.json",), "7.0.0-dev7": ("recordings.json", "recordings-dev7.json")}
-"""By version. The file of the later one has what it answers otherwise, not what it was only asked at another moment."""
+"""The files for each version. The later file holds only real differences, not those that are due to timing."""
 _ID = re.compile(r"[0-9a-f]{64}")
 _FORMS = (
     (re.compile(r"-----BEGIN [A-Z ]+-----.*?-----END [A-Z ]+-----\n", re.DOTALL), "<PEM>"),
@@ -25,7 +25,7 @@ _BASE64 = re.compile(r"[A-Za-z0-9+/]{40,}={0,2}")
 
 @dataclass(frozen=True)
 class Question:
-    """What was asked, of whom and when; `nth` tells repeated ones apart."""
+    """A request, with its node and its moment in the scenario. `nth` distinguishes repeated requests."""
 
     moment: str
     node: str
@@ -41,7 +41,7 @@ class Question:
 
 @dataclass(frozen=True)
 class Answer:
-    """`error` is set where no TLS session came about."""
+    """A response. `error` is set if no TLS session was established."""
 
     status: int | None
     headers: Mapping[str, str] | None
@@ -49,13 +49,13 @@ class Answer:
     error: str | None = None
 
     def shape(self) -> Any:
-        """Equal for answers that a client cannot tell apart but by values."""
+        """Return a form that is equal for responses that differ only in variable values."""
         headers = None if self.headers is None else {key: shape(value) for key, value in sorted(self.headers.items())}
         return {"status": self.status, "headers": headers, "body": shape(self.body), "error": self.error}
 
 
 def shape(value: Any) -> Any:
-    """Numbers, ids, addresses, certificates and the like become names of their kind; the order of lists is dropped."""
+    """Replace numbers, IDs, addresses, certificates and similar values with placeholders, and ignore list order."""
     if isinstance(value, bool) or value is None:
         return value
     if isinstance(value, (int, float)):
@@ -81,7 +81,7 @@ def normal_path(path: str) -> str:
 
 
 class Counted:
-    """Gives repeated questions their numbers."""
+    """Numbers repeated requests."""
 
     def __init__(self) -> None:
         self._seen: Counter[Question] = Counter()
@@ -110,10 +110,10 @@ def _answer(raw: Mapping[str, Any]) -> Answer:
 
 
 def _tls_failure(text: str) -> str:
-    ends = ("UNEXPECTED_EOF", "EndOfStream", "SSLZeroReturnError")  # the last is that of Debian 12's Python, 3.11.2
+    ends = ("UNEXPECTED_EOF", "EndOfStream", "SSLZeroReturnError")  # Debian 12's Python 3.11.2 raises the last one.
     return "end of file in the handshake" if any(words in text for words in ends) else text
 
 
 def of_failure(error: Exception) -> Answer:
-    """Of an exception of the client."""
+    """Return the Answer that represents a client exception."""
     return Answer(None, None, None, _tls_failure(f"{error!r} {error.__cause__!r}"))

@@ -33,7 +33,7 @@ _networks = itertools.count(os.getpid() % 200 * 250 + 1)
 
 
 async def until(condition: Callable[[], Awaitable[bool]], within: float = 60.0) -> None:
-    """Wait for something that other nodes bring about. Raises TimeoutError."""
+    """Poll until `condition` is true. Raises TimeoutError."""
     async with asyncio.timeout(within):
         while not await condition():  # noqa: ASYNC110 - what it waits for happens in nodes
             await asyncio.sleep(0.02)
@@ -54,7 +54,7 @@ class RunningNode:
 
     @contextmanager
     def without_signatures(self) -> Iterator[None]:
-        """What this node appends is not signed, and so not committed, for as long as a test looks."""
+        """Suspend the node's timed signatures during the block, so that new entries stay uncommitted."""
         consensus = self.node.consensus
         assert consensus is not None
         consensus.put_off_signatures()
@@ -62,7 +62,7 @@ class RunningNode:
         consensus.sign_again()
 
     async def ask(self, path: str, *, interface: str = "operator", method: str = "GET", **more: Any) -> httpx.Response:
-        """One request on a connection of its own. Raises httpx.TransportError."""
+        """Send one request on a new connection. Raises httpx.TransportError."""
         async with httpx.AsyncClient(verify=UNVERIFIED, trust_env=False, timeout=10) as client:
             return await client.request(method, f"https://{self.node.address(interface)}{path}", **more)
 
@@ -87,7 +87,7 @@ class RunningNode:
 
 @dataclass
 class Sandbox:
-    """A directory and a loopback network of its own for the nodes of one test."""
+    """A private directory and loopback subnet for the nodes of one test."""
 
     root: Path
     members: Sequence[GeneratedMember] = field(default_factory=lambda: [generate_member("member0")])
@@ -134,7 +134,10 @@ class Sandbox:
         fetches: bool = False,
         **settings: Any,
     ) -> RunningNode:
-        """With the service certificate of `trusting`, by default the target's; `fetches` it a snapshot, if need be."""
+        """Start a joiner that trusts the service certificate of `trusting`, which defaults to `target`.
+
+        If `fetches` is set, the joiner fetches a snapshot when it needs one.
+        """
         directory = self.root / name
         directory.mkdir(exist_ok=True)
         (directory / "service_cert.pem").write_text(await (trusting or target).service_certificate())
@@ -155,7 +158,7 @@ class Sandbox:
         read_only: Sequence[Path] = (),
         **more: Any,
     ) -> RunningNode:
-        """On a copy of the files in `ledger`, with other ledgers read-only."""
+        """Start a Recover node on a copy of the files in `ledger`, with `read_only` as read-only ledger directories."""
         directory = self.root / name
         (directory / "ledger").mkdir(parents=True)
         if ledger is not None:
@@ -169,7 +172,7 @@ class Sandbox:
         return await self.run(name, {"type": "Recover", "recover": recover}, ledger=ledgers, **more)
 
     def configuration(self, name: str, command: Mapping[str, Any], host: str, **more: Any) -> dict[str, Any]:
-        """A whole configuration file; `more` are further sections, merged key by key."""
+        """Build a complete configuration file. `more` holds extra sections, which are merged key by key."""
         directory = self.root / name
         directory.mkdir(exist_ok=True)
         (directory / "data.json").write_text(json.dumps({"pod": name}))
@@ -227,7 +230,7 @@ class Sandbox:
             await running.node.stop()
 
     async def client(self, running: RunningNode) -> GovernanceClient:
-        """To the node's Service-endorsed interface."""
+        """Return a governance client for the node's Service-endorsed interface."""
         return GovernanceClient(
             running.node.address("primary"), await running.service_certificate(), poll_interval=0.02
         )
@@ -251,7 +254,7 @@ class Sandbox:
             return await client.pass_proposal(self.members, list(actions))
 
     async def trust(self, running: RunningNode, joiner: RunningNode) -> None:
-        """Let the members trust a joiner, once it is Pending."""
+        """Wait until a joiner is Pending, then have the members trust it."""
 
         async def pending() -> bool:
             rows = (await running.get("/node/network/nodes?status=Pending"))["nodes"]
@@ -271,7 +274,7 @@ class Sandbox:
                 await client.submit_share(member)
 
     async def primary_of(self, nodes: Sequence[RunningNode]) -> RunningNode | None:
-        """The one that leads in the highest view and is believed by a majority of all that know one."""
+        """Return the first of `nodes` that reports itself as the primary, or None."""
         by_id = {one.node.node_id: one for one in nodes}
         for one in nodes:
             network = await one.get("/node/network")

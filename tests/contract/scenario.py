@@ -1,4 +1,4 @@
-"""The life of a service in which the recordings were made: opened, grown, shrunk, lost, recovered."""
+"""Repeats the scenario of the recordings: a service opens, grows, shrinks, loses quorum and recovers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _INTERFACES = {"service": "primary", "node": "operator"}
 
 
 class Scenario:
-    """`await run()` fills `answers`; nodes have the names and roles of the recordings."""
+    """`await run()` fills `answers`. The nodes have the same names and roles as in the recordings."""
 
     def __init__(self, root: Path, version: str) -> None:
         self.members: Sequence[GeneratedMember] = [generate_member(f"member{number}") for number in range(3)]
@@ -128,10 +128,10 @@ class Scenario:
         await self._quiet(winner, joiner)
         await self._ask_all("recovery complete", recovered=winner, joiner=joiner)
 
-    # Asking.
+    # Requests.
 
     async def _ask_all(self, moment: str, **roles: RunningNode) -> None:
-        """Ask what was asked of these roles at that moment; members' messages are not part of it."""
+        """Repeat the requests that were recorded for these roles at this moment, except for members' messages."""
         wanted = [one for one in self._asked if one.moment == moment and one.node in roles]
         paths = {"<id>": self.members[0].member_id}
         questions = [one for one in wanted if one.method in ("GET", "HEAD") and "encrypted-shares" not in one.path]
@@ -174,7 +174,7 @@ class Scenario:
             moment, role, node, "service", "POST", message.path, content=message.body, headers=headers
         )
 
-    # What members do.
+    # Member actions.
 
     def _proposal(self, *actions: Action) -> Message:
         return gov_api.proposal(self.members[0], list(actions), created_at=int(time.time()))
@@ -188,7 +188,7 @@ class Scenario:
             await self._post(moment, "primary", node, gov_api.acknowledgement(member, digest, created_at=now))
 
     async def _pass(self, moment: str, node: RunningNode, action: Action) -> None:
-        """Propose, two ballots, look at the proposal."""
+        """Submit a proposal and two ballots, read the proposal, and wait for the commit."""
         created = (await self._post(moment, "primary", node, self._proposal(action))).json()
         proposal = created["proposalId"]
         for member in self.members[:2]:
@@ -211,7 +211,7 @@ class Scenario:
     # Waiting.
 
     async def _quiet(self, first: RunningNode, *others: RunningNode) -> None:
-        """Until everything is signed and committed on all of these nodes."""
+        """Wait until everything is signed and committed on all these nodes."""
 
         async def quiet() -> bool:
             state, commit = await first.get("/node/state"), await first.get("/node/commit")
@@ -228,7 +228,10 @@ class Scenario:
             await until(partial(self._answers, one, "/node/ready/app", 204))
 
     async def _settled(self, nodes: list[RunningNode]) -> list[RunningNode]:
-        """The nodes, their primary first, once they agree on it and have committed in its view."""
+        """Wait until the nodes agree on a primary that has committed in its view.
+
+        Return them with the primary first.
+        """
         found: list[RunningNode] = []
 
         async def agreed() -> bool:
@@ -261,7 +264,7 @@ class Scenario:
         return [one["node_id"] for one in rows] == [joiner.node.node_id] and await joiner.state() == "Pending"
 
     async def _marked(self, primary: RunningNode, joiner: RunningNode) -> bool:
-        """The removal is committed, and the mark that follows it is not."""
+        """Return whether the removal is committed. The caller keeps the `retired_committed` mark uncommitted."""
         configs = (await primary.get("/node/consensus"))["details"]["configs"]
         return len(configs) == 1 and joiner.node.node_id not in configs[0]["nodes"]
 

@@ -1,4 +1,4 @@
-"""Services with a history: open, with transactions and the snapshots of them."""
+"""Builds open services that have transactions and snapshots."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ EVERY_50 = {"tx_count": 50}
 
 
 async def open_service(sandbox: Sandbox, transactions: int = 0, **settings: Any) -> RunningNode:
-    """Open, with as many transactions on top, all of them committed."""
+    """Open a service, and commit `transactions` more transactions."""
     node = await sandbox.start(snapshots=EVERY_50, **settings)
     await sandbox.activate(node)
     await sandbox.open(node)
@@ -32,18 +32,18 @@ async def write(sandbox: Sandbox, node: RunningNode, transactions: int) -> None:
 
 
 async def committed(node: RunningNode, seqno: int) -> bool:
-    """Whether the node knows everything up to a seqno to be committed."""
+    """Return whether the node has committed everything up to `seqno`."""
     return int((await node.get("/node/commit"))["transaction_id"].partition(".")[2]) >= seqno
 
 
 def snapshots_of(node: RunningNode) -> list[tuple[int, Path]]:
-    """The complete ones by their seqno, the oldest first."""
+    """Return (seqno, path) for each committed snapshot, oldest first."""
     found = (node.directory / "snapshots").glob("snapshot_*_*.committed")
     return sorted((int(path.name.split("_")[1]), path) for path in found)
 
 
 async def newest_snapshot(node: RunningNode, after: int = 0) -> tuple[int, Path]:
-    """The newest complete one and its seqno, once there is one after a seqno."""
+    """Wait for a committed snapshot later than `after`, and return the newest one as (seqno, path)."""
 
     async def there() -> bool:
         return bool(snapshots_of(node)) and snapshots_of(node)[-1][0] > after
@@ -53,7 +53,7 @@ async def newest_snapshot(node: RunningNode, after: int = 0) -> tuple[int, Path]
 
 
 async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Path]:
-    """One that is made now, with its evidence committed."""
+    """Trigger a snapshot, and return it after its evidence is committed."""
     before = node.node.store.current.seqno
     await sandbox.propose(node, gov_api.trigger_snapshot())
     made = await newest_snapshot(node, after=before)

@@ -1,4 +1,4 @@
-"""Versions of CCF that differ, and the interfaces that their nodes are given."""
+"""The CCF versions that the contract tests compare, and the RPC interfaces of their nodes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", 
 
 
 def interfaces(host: str, *features: str) -> dict[str, Any]:
-    """Joiners meet the primary's interface with these features; the operator's has none."""
+    """Enable `features` on the `primary` interface, which joiners use. The `operator` interface has none."""
     return {
         "rpc_interfaces": {
             "primary": {"bind_address": f"{host}:8080", "enabled_operator_features": list(features)},

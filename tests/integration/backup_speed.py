@@ -1,7 +1,7 @@
-"""What a copy of a ledger costs beside `rclone copy`: `python -m integration.backup_speed RCLONE [MEGABYTES [ROUNDS]]`.
+"""Compares a ledger backup with `rclone copy`: `python -m integration.backup_speed RCLONE [MEGABYTES [ROUNDS]]`.
 
-Both copy the same directory to the same S3 server on loopback, over TLS, each in a process of its own, in turn. Not a
-test: its numbers are for docs/reference/performance.md.
+The two programs take turns to copy the same directory to the same S3 server on loopback, over TLS. Each runs in its own
+process. This is not a test. It produces the figures for docs/reference/performance.md.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ NEW = 10_000_000
 
 @dataclass(frozen=True)
 class Run:
-    """One process: seconds, its processor time, and the most memory it had, in MB."""
+    """The elapsed seconds, CPU seconds and peak memory in MB of one process."""
 
     what: str
     seconds: float
@@ -38,7 +38,6 @@ class Run:
     memory: float
 
     def print(self) -> None:
-        """One line."""
         print(
             f"{self.what:35} {self.seconds:7.1f} s, {self.processor:5.1f} s of a processor, {self.memory:4.0f} MB",
             flush=True,
@@ -46,7 +45,6 @@ class Run:
 
 
 def main(rclone: str, megabytes: int = 1000, rounds: int = 3) -> None:
-    """Measure and print."""
     with tempfile.TemporaryDirectory() as scratch, serving_private_bucket(Path(scratch)) as store:
         os.environ.update(rclone_configuration(store))
         os.environ.pop("AWS_CA_BUNDLE", None)  # rclone 1.60 fails if this is set
@@ -100,8 +98,8 @@ def _restorer(place: Path, endpoint: str, of: str) -> Run:
 
 
 def _measured(what: str, command: list[str]) -> Run:
-    os.sync()  # or this one pays for what the one before has left to be written
-    # A process begins with the peak of the one that it was forked from: this one is large, a small one stands between.
+    os.sync()  # Otherwise this run pays for the previous run's unwritten data.
+    # A process inherits its parent's peak memory. This process is large, so a small launcher starts the command.
     made = subprocess.run([sys.executable, "-S", "-c", _LAUNCH, *command], capture_output=True, text=True)
     assert made.returncode == 0, f"{what} has failed: {made.stderr[-1000:]}"
     seconds, processor, memory = map(float, made.stdout.split()[-3:])

@@ -1,4 +1,4 @@
-"""Networks whose ledgers are copied, and that lose their volumes."""
+"""Support for tests that back up a network and then lose its volumes."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from ccf_operator.model import labels
 from integration.world.world import NETWORK, World
 
 CHUNKS_OF_10 = {"txCount": 10}
-"""A snapshot ends a file of the ledger."""
+"""A snapshot every 10 transactions also closes a ledger chunk."""
 
 
 async def forget_volumes(world: World) -> None:
-    """Let nobody find the volumes that the network had."""
+    """Remove the network label from the network's PVCs, so that the operator cannot find them."""
     claims = f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims"
     for claim in (await world.api.get(f"{claims}?labelSelector={labels.NETWORK}={NETWORK}"))["items"]:
         await world.api.patch(f"{claims}/{claim['metadata']['name']}", {"metadata": {"labels": {labels.NETWORK: None}}})

@@ -1,4 +1,4 @@
-"""A real S3 server, with one bucket, over a directory."""
+"""A real S3 server that stores one bucket in a directory."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from obstore.store import S3Store
 from go_programs import built
 
 BUCKET, LOCKED = "backups", "locked"
-"""A bucket that there is, and one that `make_locked_bucket` makes."""
+"""The bucket that always exists, and the one that `make_locked_bucket` creates."""
 KEY, SECRET = "a-key", "a-secret-that-nobody-sees"
 KEYS = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
 _AUTHORITY = "authority.pem"
@@ -31,7 +31,7 @@ _AUTHORITY = "authority.pem"
 
 @contextmanager
 def serving_bucket(directory: Path, *options: str, host: str = "127.0.0.1") -> Iterator[str]:
-    """Its URL, as long as the context lasts; `options` are of the server."""
+    """Run the server, and yield its URL. `options` are passed to the server."""
     root = directory / "buckets"
     (root / BUCKET).mkdir(parents=True)
     with closing(socket.socket()) as free:
@@ -58,7 +58,7 @@ def plain_client(endpoint: str, bucket: str = BUCKET, authority: str | None = No
 
 @dataclass(frozen=True)
 class PrivateStore:
-    """A server whose certificate is of a private authority; `options` are those of any such server."""
+    """A server with a certificate from a private CA. `options` start another server with the same certificate."""
 
     endpoint: str
     directory: Path
@@ -68,7 +68,7 @@ class PrivateStore:
 
 @contextmanager
 def serving_private_bucket(directory: Path, host: str = "127.0.0.1") -> Iterator[PrivateStore]:
-    """The same over TLS."""
+    """Like `serving_bucket`, but with TLS."""
     authority, options = authority_and_certificate(directory, host)
     (directory / _AUTHORITY).write_text(authority)
     with serving_bucket(directory, *options, host=host) as endpoint:
@@ -76,9 +76,9 @@ def serving_private_bucket(directory: Path, host: str = "127.0.0.1") -> Iterator
 
 
 def make_locked_bucket(directory: Path, endpoint: str) -> Path:
-    """Make a bucket with object lock on the server in this directory; where its files are."""
+    """Create a bucket with Object Lock on the server that uses `directory`. Return the bucket's directory."""
     command = [_versitygw(), "admin", "--access", KEY, "--secret", SECRET, "--endpoint-url", endpoint]
-    command.append("--allow-insecure")  # its authority is nobody's
+    command.append("--allow-insecure")  # the server's CA is private
     command += ["create-bucket", "--owner", KEY, "--bucket", LOCKED, "--object-lock-enabled-for-bucket"]
     made = subprocess.run(command, capture_output=True, text=True)
     assert made.returncode == 0, made.stderr
@@ -86,7 +86,7 @@ def make_locked_bucket(directory: Path, endpoint: str) -> Path:
 
 
 def rclone_configuration(store: PrivateStore) -> dict[str, str]:
-    """Environment variables by which rclone knows the server as `bucket:`."""
+    """Return the environment variables that configure the server as rclone's remote `bucket:`."""
     settings = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": store.endpoint}
     settings |= {"ACCESS_KEY_ID": KEY, "SECRET_ACCESS_KEY": SECRET, "FORCE_PATH_STYLE": "true"}
     remote = {f"RCLONE_CONFIG_BUCKET_{name}": value for name, value in settings.items()}
@@ -94,7 +94,7 @@ def rclone_configuration(store: PrivateStore) -> dict[str, str]:
 
 
 def authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str]]:
-    """The PEM of an authority, and the options of a server at this address with a certificate of it."""
+    """Create a CA and a certificate for `host`. Return the CA's PEM and the server options for that certificate."""
     authority_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
     now, issuer = datetime.now(UTC), x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Private authority")])
 

@@ -1,4 +1,4 @@
-"""Disruption budgets, as Kubernetes' own controller judges them."""
+"""Reads PodDisruptionBudgets after the real disruption controller has evaluated them."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ PATIENCE = 30.0
 
 
 async def allowed(world: World, number: int) -> None:
-    """Until the controller lets so many go, and has seen all there is."""
+    """Wait until the controller has observed the current budget and allows `number` disruptions."""
     async with asyncio.timeout(PATIENCE):
         while [one["status"]["disruptionsAllowed"] for one in await settled(world)] != [number]:  # noqa: ASYNC110
-            await asyncio.sleep(0.1)  # the controller says no more
+            await asyncio.sleep(0.1)  # poll the controller's result
 
 
 async def settled(world: World) -> list[dict[str, Any]]:
-    """The budgets, once the controller goes by what they say."""
+    """Return the budgets after the controller has observed their current generations."""
     while True:
         found: list[dict[str, Any]] = (
             await world.api.get(f"/apis/policy/v1/namespaces/{world.namespace}/poddisruptionbudgets")

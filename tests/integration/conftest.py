@@ -41,14 +41,14 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Whoever has a world runs nodes; a test that makes one without these fixtures has the mark itself."""
+    """Mark tests that use a world as `runs_ccf`. A test that builds a world without these fixtures marks itself."""
     if {"world", "at"} & set(getattr(item, "fixturenames", ())):
         item.add_marker("runs_ccf")
 
 
 @pytest.fixture(scope="session")
 def binaries() -> Path:
-    """Where etcd, kube-apiserver, kubectl and helm are; built first where they are not (minutes, once)."""
+    """The directory with etcd, kube-apiserver, kubectl and helm. Building missing ones takes minutes, but only once."""
     built = subprocess.run(
         [str(REPOSITORY / "e2e/cluster/cluster"), "binaries"], stdout=subprocess.PIPE, text=True, check=True
     )
@@ -57,7 +57,7 @@ def binaries() -> Path:
 
 @pytest.fixture(scope="session")
 def helm(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Helm:
-    """Run helm; its standard output. Fails the test if helm does."""
+    """A function that runs helm and returns its standard output. The test fails if helm fails."""
     home = tmp_path_factory.mktemp("helm")
     environment = {"PATH": os.environ["PATH"], "HOME": str(home)}
 
@@ -73,14 +73,14 @@ def helm(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Helm:
 
 @pytest.fixture(scope="session")
 def control_plane(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """The API server with the CRD of this tree."""
+    """The API server, with the CRDs from this checkout."""
     with _with_definitions(binaries, tmp_path_factory.mktemp("control-plane")) as started:
         yield started
 
 
 @pytest.fixture
 def fresh_control_plane(binaries: Path, helm: Helm, tmp_path: Path) -> Iterator[ControlPlane]:
-    """Another cluster, on which the operator may look after the namespace `default`."""
+    """A separate cluster, in which the operator has permissions for the namespace `default`."""
     with _with_definitions(binaries, tmp_path / "fresh-control-plane") as started:
         _must(started.kubectl("apply", "-f", "-", stdin=_rights(helm, "default")))
         yield started
@@ -95,20 +95,20 @@ def _with_definitions(binaries: Path, directory: Path) -> Iterator[ControlPlane]
 
 @pytest.fixture(scope="session")
 def kubeconfig(control_plane: ControlPlane) -> Path:
-    """A kubeconfig of a user who may do everything."""
+    """An administrator's kubeconfig."""
     return control_plane.kubeconfig
 
 
 @pytest.fixture
 def controllers(control_plane: ControlPlane, tmp_path: Path) -> Iterator[Program]:
-    """The real kube-controller-manager beside the API server, as long as the test runs."""
+    """Run the real kube-controller-manager for the duration of the test."""
     with controlled(control_plane, tmp_path / "controllers") as manager:
         yield manager
 
 
 @pytest.fixture(scope="session")
 def administrator(control_plane: ControlPlane) -> Iterator[httpx.Client]:
-    """For what nearly every test begins with: a kubectl for that would take a twentieth of the level's time."""
+    """An HTTP client for the setup of nearly every test. Using kubectl would take 5% of this test level's time."""
     trusted = ssl.create_default_context(cafile=control_plane.certificate)
     headers = {"authorization": f"Bearer {control_plane.token}"}
     limits = httpx.Limits(max_keepalive_connections=0)  # tests restart the API server
@@ -120,7 +120,7 @@ def administrator(control_plane: ControlPlane) -> Iterator[httpx.Client]:
 
 @pytest.fixture
 def namespace(administrator: httpx.Client) -> str:
-    """A new namespace. It goes with the control plane: without `controllers` nothing could finish its deletion."""
+    """A new namespace. It lasts as long as the control plane, because its deletion would need `controllers`."""
     name = f"test-{uuid.uuid4().hex[:10]}"
     administrator.post("/api/v1/namespaces", json={"metadata": {"name": name}}).raise_for_status()
     return name
@@ -128,7 +128,7 @@ def namespace(administrator: httpx.Client) -> str:
 
 @pytest.fixture
 def personal_environment(control_plane: ControlPlane, namespace: str, tmp_path: Path) -> dict[str, str]:
-    """The environment of a person with kubectl, set to the test's namespace, and with the plugin."""
+    """The environment of a user who has kubectl and the plugin, with the test's namespace as the default."""
     kubeconfig = tmp_path / "kubeconfig"
     shutil.copy(control_plane.kubeconfig, kubeconfig)
     places = (str(control_plane.binaries), str(Path(sys.executable).parent), os.environ["PATH"])
@@ -140,7 +140,7 @@ def personal_environment(control_plane: ControlPlane, namespace: str, tmp_path: 
 
 @pytest.fixture
 def terminal(personal_environment: dict[str, str]) -> Iterator[Terminal]:
-    """The terminal of such a person, in the repository's directory."""
+    """A terminal with `personal_environment`, in the repository's directory."""
     with Terminal(REPOSITORY, personal_environment) as opened:
         yield opened
 
@@ -149,7 +149,7 @@ def terminal(personal_environment: dict[str, str]) -> Iterator[Terminal]:
 def operator_kubeconfig(
     control_plane: ControlPlane, administrator: httpx.Client, helm: Helm, namespace: str
 ) -> Iterator[Path]:
-    """That of the operator's own account, with the rights that the chart gives it in the test's namespace."""
+    """The kubeconfig of the operator's ServiceAccount, with the chart's RBAC permissions in the test's namespace."""
     rights = {_path(one): one for one in yaml.load_all(_rights(helm, namespace), yaml.CSafeLoader)}
     applied = {"content-type": "application/apply-patch+yaml"}
     for path, one in rights.items():
@@ -168,7 +168,7 @@ def _path(right: dict[str, Any]) -> str:
 
 @pytest.fixture(scope="session")
 def members() -> list[GeneratedMember]:
-    """The members of every network here: one is enough where governance is not what is tested."""
+    """The members of every test network. One is enough for tests that are not about governance."""
     return [generate_member("alice")]
 
 
@@ -181,7 +181,7 @@ async def world(
     members: list[GeneratedMember],
     monkeypatch: pytest.MonkeyPatch,
 ) -> AsyncIterator[World]:
-    """A namespace with machines, in which an operator can be started and a network will live."""
+    """A namespace with simulated Kubernetes nodes, in which a test can start an operator and create a network."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
     async with living(control_plane, namespace, tmp_path, members) as begun:
         yield begun
@@ -189,14 +189,14 @@ async def world(
 
 @pytest_asyncio.fixture
 async def gateway(kubeconfig: Path) -> AsyncIterator[Gateway]:
-    """A gateway of a user who may do everything."""
+    """A gateway with an administrator's permissions."""
     async with await Gateway.connect(str(kubeconfig)) as connected:
         yield connected
 
 
 @pytest.fixture
 def create_network(control_plane: ControlPlane, namespace: str) -> Callable[..., dict[str, Any]]:
-    """Create a CCFNetwork in the test's namespace from a manifest; the object as the API server answers."""
+    """A function that creates a CCFNetwork in the test's namespace, and returns the API server's response."""
 
     def create(manifest: dict[str, Any]) -> dict[str, Any]:
         done = control_plane.kubectl(
@@ -215,7 +215,7 @@ def _rights(helm: Helm, namespace: str) -> str:
 
 @cache
 def _rights_in_placeholder(helm: Helm) -> str:
-    """Rendered once: helm takes a third of a second, and most tests need them."""
+    """Render the RBAC objects only once, because helm takes a third of a second and most tests need them."""
     return helm(
         "template",
         "ccf-operator",
@@ -232,7 +232,7 @@ def _must(done: subprocess.CompletedProcess[str]) -> None:
 
 @pytest.fixture
 def grant(control_plane: ControlPlane, helm: Helm, namespace: str) -> Grant:
-    """Give the operator's account the right that the chart gives for the member's Secret."""
+    """A function that grants the operator the chart's permission for the operator member's Secret."""
 
     def give() -> None:
         right = helm(
@@ -252,7 +252,7 @@ def grant(control_plane: ControlPlane, helm: Helm, namespace: str) -> Grant:
 
 @pytest.fixture
 async def governed(world: World, grant: Grant) -> World:
-    """A world whose operator has a member of its own."""
+    """A world that has an operator member."""
     grant()
     world.consortium.operator = generate_operator_member("operator")
     path = f"/api/v1/namespaces/{world.namespace}/secrets"

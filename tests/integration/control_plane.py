@@ -1,6 +1,6 @@
-"""A real etcd and a real kube-apiserver on loopback; where a test asks for them, Kubernetes' own controllers, too.
+"""A real etcd and kube-apiserver on loopback, and Kubernetes' own controllers for the tests that request them.
 
-Neither scheduler nor kubelet.
+There is no scheduler or kubelet.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ CONTROLLERS = (
     "persistentvolumeclaim-protection-controller",
     "resourcequota-controller",
 )
-"""Those that a test's kube-controller-manager runs: what takes objects away, or guards them."""
+"""The controllers that a test's kube-controller-manager runs. They delete or protect objects."""
 
-# Of the API server's processor time, half went into looking for garbage.
+# With the defaults, the API server spends half of its CPU time on garbage collection.
 _GARBAGE = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
 
 _READY_SECONDS = 120.0
@@ -44,7 +44,7 @@ _ATTEMPTS = 3
 
 @dataclass
 class Program:
-    """One of the programs: it can be ended, started again with the same arguments, or made to hang."""
+    """A control plane process that a test can stop, restart with the same arguments, or freeze."""
 
     name: str
     log: Path
@@ -52,7 +52,7 @@ class Program:
     process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
-        """Start it; its output is appended to its log."""
+        """Start the process, and append its output to its log."""
         with self.log.open("ab") as output:
             self.process = subprocess.Popen(
                 self.command,
@@ -63,23 +63,23 @@ class Program:
             )
 
     def kill(self) -> None:
-        """End it at once, as a crash does."""
+        """Kill the process immediately, as in a crash."""
         if self.process is not None:
             self.process.kill()
             self.process.wait()
 
     def freeze(self) -> None:
-        """Let it do nothing, with all its connections open, until `thaw`."""
+        """Suspend the process until `thaw`. Its connections stay open."""
         assert self.process is not None
         self.process.send_signal(signal.SIGSTOP)
 
     def thaw(self) -> None:
-        """Let it go on."""
+        """Resume the process."""
         assert self.process is not None
         self.process.send_signal(signal.SIGCONT)
 
     def end(self) -> None:
-        """End it as one asks a program to end."""
+        """Send SIGTERM, and kill the process if it has not exited after five seconds."""
         if self.process is None:
             return
         self.process.terminate()
@@ -89,31 +89,31 @@ class Program:
             self.kill()
 
     def last_words(self) -> str:
-        """The end of its log."""
+        """Return the last lines of the log."""
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])
 
 
 @dataclass(frozen=True)
 class ControlPlane:
-    """What is needed to talk to the running API server."""
+    """The processes and connection details of a running control plane."""
 
     url: str
     etcd: Program
     api_server: Program
     certificate: Path
     token: str
-    """Of a user who may do everything."""
+    """The administrator's token."""
     operator_token: str
     directory: Path
     binaries: Path
     operator_user: str
     kubeconfig: Path
-    """Of a user who may do everything."""
+    """The administrator's kubeconfig."""
     operator_kubeconfig: Path
-    """Of `operator_user`, who may do only what RBAC grants."""
+    """The kubeconfig of `operator_user`, who has only the permissions that RBAC grants."""
 
     def kubectl(self, *arguments: str, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
-        """Run kubectl to its end, whatever its result."""
+        """Run kubectl and return the result, even if it fails."""
         command = [str(self.binaries / "kubectl"), f"--kubeconfig={self.kubeconfig}", *arguments]
         return subprocess.run(command, input=stdin, text=True, capture_output=True, check=False)
 
@@ -128,7 +128,7 @@ class ControlPlane:
             time.sleep(_POLL_SECONDS)
 
     def wait_ready(self) -> None:
-        """Until the API server is ready. Raises StartError if a program has ended, or it takes too long."""
+        """Wait until the API server is ready. Raise StartError if a process exits or the wait times out."""
         deadline = time.monotonic() + _READY_SECONDS
         while True:
             for program in (self.etcd, self.api_server):
@@ -143,9 +143,10 @@ class ControlPlane:
 
 @contextmanager
 def controlled(control_plane: ControlPlane, directory: Path) -> Iterator[Program]:
-    """The real kube-controller-manager with `CONTROLLERS`, ready on entering and ended on leaving.
+    """Run the real kube-controller-manager with `CONTROLLERS`. It is ready on entry, and is stopped on exit.
 
-    Volumes are bound and, by their reclaim policy, deleted: of a `hostPath` volume below /tmp the directory is removed.
+    It binds volumes, and deletes them according to their reclaim policy. For a `hostPath` volume under /tmp, that
+    removes the directory.
     """
     directory.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:
@@ -182,14 +183,14 @@ def controlled(control_plane: ControlPlane, directory: Path) -> Iterator[Program
 
 
 class StartError(Exception):
-    """A part did not come up; the message ends with its last words."""
+    """A process failed to start. The message ends with the last lines of its log."""
 
 
 @contextmanager
 def running(binaries: Path, directory: Path, operator_user: str, *flags: str) -> Iterator[ControlPlane]:
-    """Start both, wait until the API server is ready, and stop both on leaving. `flags` go to the API server.
+    """Run etcd and the API server, and yield when they are ready. `flags` are passed to the API server.
 
-    Ports are chosen free a moment before they are bound; if another process was faster, all is begun again.
+    Free ports are chosen just before they are bound. If another process takes one first, the start is retried.
     """
     for attempt in range(_ATTEMPTS):
         here = directory / str(attempt)
@@ -252,7 +253,7 @@ def _start(
             f"--secure-port={api_port}",
             f"--token-auth-file={token_file}",
             "--authorization-mode=RBAC",
-            # There is no controller that would make the service accounts that its admission asks for.
+            # No controller creates the ServiceAccounts that this admission plugin requires.
             "--disable-admission-plugins=ServiceAccount",
             "--service-cluster-ip-range=10.0.0.0/16",
             "--service-account-issuer=https://kubernetes.default.svc",

@@ -10,19 +10,19 @@ from integration.world.world import World
 
 
 class Mortal:
-    """An operator that dies at a write, before it hears of its effect, and is started again as often as it takes."""
+    """Restarts an operator whenever it crashes. It crashes once at each kind of write, before it gets the response."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self.deaths: list[str] = []
 
     def dies_of(self, call: Call) -> str | None:
-        """At what, if it dies now."""
+        """Return the kind of write if the operator should crash at this call, and otherwise None."""
         what = self._world.kind_of(call)
         return what if call.writes and call.status < 300 and what not in self.deaths else None
 
     async def live(self) -> None:
-        """Until cancelled."""
+        """Keep restarting the operator until the task is cancelled."""
         while True:
             await self._live_once()
 

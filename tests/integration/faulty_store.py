@@ -1,4 +1,4 @@
-"""What stands between a copier and a real S3 server: it hands on every request, unless a test has other ideas."""
+"""A proxy between the backup program and a real S3 server. It forwards every request unless a test injects a fault."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Broken(Exception):
-    """Raised by `before`: the connection breaks before there is an answer."""
+    """`before` raises this to close the connection without a response."""
 
 
 @dataclass(frozen=True)
 class Refusal(Exception):
-    """Raised by `before`: the answer is an error as S3 words it."""
+    """`before` raises this to respond with an S3 error."""
 
     status: int
     code: str
@@ -24,7 +24,7 @@ class Refusal(Exception):
 
 @dataclass
 class FaultyStore:
-    """`before` is called with the method and path of each request. `stored`: paths of the files that were."""
+    """`before` receives the method and path of each request. `stored` lists the paths of the uploaded files."""
 
     endpoint: str
     before: Callable[[str, str], None] = lambda _method, _path: None
@@ -32,12 +32,12 @@ class FaultyStore:
     released: threading.Event = field(default_factory=threading.Event)
 
     def hang(self, _method: str = "", _path: str = "") -> None:
-        """Never answer, as long as the test lasts."""
+        """Do not respond until the test ends."""
         self.released.wait()
         raise Broken
 
     def after_files(self, number: int, trouble: Callable[[str, str], None]) -> None:
-        """Let so many files through, and then be in trouble."""
+        """Let `number` file uploads through, then call `trouble` for every request."""
         lock, passed = threading.Lock(), 0
 
         def before(method: str, path: str) -> None:
@@ -52,7 +52,7 @@ class FaultyStore:
 
 
 def refuse(status: int, code: str) -> Callable[[str, str], None]:
-    """Answer with this error."""
+    """Return a `before` hook that responds with this error."""
 
     def before(_method: str, _path: str) -> None:
         raise Refusal(status, code)
@@ -67,7 +67,7 @@ def cut(_method: str, _path: str) -> None:
 
 @contextmanager
 def faulty(bucket: str) -> Iterator[FaultyStore]:
-    """A proxy to the S3 server at the URL `bucket`, as long as the context lasts."""
+    """Run a proxy to the S3 server at the URL `bucket`."""
     store = FaultyStore("")
     server = ThreadingHTTPServer(("127.0.0.1", 0), _handler(store, bucket.removeprefix("http://")))
     store.endpoint = f"http://127.0.0.1:{server.server_port}"
@@ -95,7 +95,7 @@ def _handler(store: FaultyStore, address: str) -> type[BaseHTTPRequestHandler]:
                 self._answer(refusal.status, {}, f"<Error><Code>{refusal.code}</Code></Error>".encode())
                 return
             server = http.client.HTTPConnection(address)
-            # As it came, its Host included: that is signed.
+            # Forward the request unchanged, because the signature covers the Host header.
             server.putrequest(self.command, self.path, skip_host=True, skip_accept_encoding=True)
             for name, value in self.headers.items():
                 server.putheader(name, value)
@@ -110,7 +110,7 @@ def _handler(store: FaultyStore, address: str) -> type[BaseHTTPRequestHandler]:
         do_GET = do_PUT = do_POST = do_DELETE = do_HEAD = _hand_on
 
         def _answer(self, status: int, headers: dict[str, str], body: bytes) -> None:
-            with suppress(OSError):  # whoever asked may have given up
+            with suppress(OSError):  # the client may have disconnected
                 self.send_response_only(status)
                 for name, value in headers.items():
                     self.send_header(name, value)

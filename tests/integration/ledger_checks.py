@@ -1,4 +1,4 @@
-"""What the status says that scrubbing has found."""
+"""Reads the results of scrubbing from a network's status."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ from integration.world.network_watch import NetworkWatch
 
 
 def verified(watch: NetworkWatch) -> dict[str, int]:
-    """Up to which entry the ledger on each volume was found whole."""
+    """Return the seqno up to which each volume's ledger was verified as intact."""
     checks = {one["name"]: one.get("check") or {} for one in watch.status.get("volumes") or []}
     return {name: int(check["upTo"].partition(".")[2]) for name, check in checks.items() if check.get("upTo")}

@@ -8,11 +8,11 @@ from integration.world.images import program
 
 IMAGE = "registry.example/ccf-app:7.0.0"
 VERSION = str(program(IMAGE).version)
-"""What the image has."""
+"""The CCF version in the image."""
 
 
 def minimal(name: str = "bank", **spec: Any) -> dict[str, Any]:
-    """The least a user must write, with changes to the spec."""
+    """Return a minimal CCFNetwork manifest. `spec` overrides its fields."""
     return {
         "apiVersion": "ccf.dev/v1alpha1",
         "kind": "CCFNetwork",
@@ -28,7 +28,7 @@ def minimal(name: str = "bank", **spec: Any) -> dict[str, Any]:
 
 
 def member(name: str, **fields: Any) -> dict[str, Any]:
-    """A member with both PEM texts in a ConfigMap."""
+    """Return a member whose certificate and encryption key are in a ConfigMap."""
     return {
         "name": name,
         "certificate": {"configMapKeyRef": {"name": "bank-members", "key": f"{name}_cert.pem"}},
@@ -38,5 +38,5 @@ def member(name: str, **fields: Any) -> dict[str, Any]:
 
 
 def without_share(name: str, **fields: Any) -> dict[str, Any]:
-    """A member without a key for a recovery share."""
+    """Return a member that has no encryption key, and so no recovery share."""
     return {key: value for key, value in member(name, **fields).items() if key != "encryptionPublicKey"}

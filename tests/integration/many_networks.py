@@ -1,12 +1,14 @@
-"""What many networks cost: `python -m integration.many_networks 1,50,1000 NODES [OTHER] [--seconds 60]`.
+"""Measures the operator at scale: `python -m integration.many_networks 1,50,1000 NODES [OTHER] [--seconds 60]`.
 
-Prints, for each number of networks, how long an operator in a process of its own takes to start, and its processor
-time, memory, requests to the API server and TLS handshakes with nodes at rest; for the last number also how soon
-candidates are created when one network is lost, and a tenth of all. Then start and rest of another build: OTHER is a
-directory with its `operator` and `crds`. Each build has an API server of its own and opens its networks itself, for an
-old one does not understand the status of a new one.
-The API server, kubelets and CCF nodes are those of the integration tests. Networks that are not to be lost are copies
-of one, and share its nodes. Not a test: its numbers are for docs/reference/performance.md.
+The operator runs in its own process. For each number of networks, this prints its startup time and, while it is idle,
+its CPU time, memory, API requests and TLS handshakes with nodes. For the largest number, it also prints how soon
+candidates are created after the loss of one network, and of a tenth of all networks.
+
+OTHER is a directory with the `operator` and `crds` of another build, whose startup and idle costs are measured next.
+Each build has its own API server and opens its own networks, because an old build cannot read a newer build's status.
+
+The API server, kubelets and CCF nodes are those of the integration tests. The networks that are not lost are copies of
+one network, and share its nodes. This is not a test. It produces the figures for docs/reference/performance.md.
 """
 
 from __future__ import annotations
@@ -56,11 +58,11 @@ NAMESPACE, COPIES = "default", "copies"
 ORIGINAL = "original"
 """The network that is copied, and never lost."""
 AT_ONCE = 8
-"""Networks that are opened, or copied, side by side."""
+"""How many networks are opened or copied concurrently."""
 PATIENCE, PATIENCE_WITH_OTHERS = 150.0, 45.0
-"""Seconds for which a thing is waited for; for the start of another build, which may never be through with it."""
+"""Timeouts in seconds. The second is for the startup of another build, which may never finish."""
 SCRAPED_EVERY = 30.0
-"""Seconds, as by the chart's monitors."""
+"""The scrape interval in seconds, as in the chart's monitors."""
 _NETWORKS = f"/apis/ccf.dev/v1alpha1/namespaces/{NAMESPACE}/ccfnetworks"
 _FRESH_PASS = "GET ccfnetworks NAME"
 _TICKS = os.sysconf("SC_CLK_TCK")
@@ -73,7 +75,7 @@ def _say(line: str) -> None:
 
 @dataclass
 class Requests:
-    """What an operator has been answered, beside its watches; counted as it comes, for the nodes share this process."""
+    """Counts an operator's answered requests, except watches. It counts on arrival, as the nodes share this process."""
 
     kinds: Counter[str] = field(default_factory=Counter)
     told_to_wait: int = 0
@@ -82,7 +84,7 @@ class Requests:
     candidates_at: list[float] = field(default_factory=list)
 
     async def count(self, call: Call) -> None:
-        """A hook of the proxy."""
+        """Count a request. This is the proxy's `after` hook."""
         self.kinds[kind := _kind(call)] += 1
         self.told_to_wait += call.status == 429
         if kind == _FRESH_PASS:
@@ -111,11 +113,11 @@ class Bench:
     networks: int = 0
 
     def started(self, namespace: str = "") -> AbstractContextManager[OperatorProcess]:
-        """An operator of this build for one namespace, or for all."""
+        """Run this build's operator for one namespace, or for all namespaces."""
         return operator(self.config, namespace, self.scratch / "operator.log", PYTHONPATH=str(self.build / "operator"))
 
     def count_anew(self) -> Requests:
-        """The requests from now on."""
+        """Start a new count of requests."""
         requests = Requests()
         self.proxy.calls.clear()
         self.proxy.after = requests.count
@@ -123,7 +125,7 @@ class Bench:
 
     @contextmanager
     def phase(self, title: str) -> Iterator[None]:
-        """What fails meanwhile is printed, and the next phase follows."""
+        """Print any exception from the block, and continue with the next phase."""
         try:
             yield
         except Exception:
@@ -133,7 +135,7 @@ class Bench:
 
 
 def main(numbers: Sequence[int], nodes: int, others: Sequence[Path], seconds: float) -> None:
-    """Measure and print; `seconds` is how long each rest lasts."""
+    """Run the measurements. `seconds` is the length of each idle period."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     built = subprocess.run([REPOSITORY / "e2e/cluster/cluster", "binaries"], capture_output=True, text=True, check=True)
@@ -168,7 +170,7 @@ async def _measure(
 
 @asynccontextmanager
 async def _beside_the_nodes(proxy: ApiProxy) -> AsyncIterator[str]:
-    """Run the proxy in a thread of its own; its URL. In the loop of the nodes, requests would wait for these."""
+    """Run the proxy in its own thread, and yield its URL. In the nodes' event loop, they would delay its requests."""
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, name="proxy", daemon=True).start()
     try:
@@ -196,7 +198,7 @@ async def _measure_number(bench: Bench, number: int, to_lose: int, seconds: floa
 
 
 async def _side_by_side(bench: Bench, make: Callable[[str], Awaitable[None]], wanted: Iterable[str]) -> list[str]:
-    """Make networks of these names; those that were made."""
+    """Create the named networks concurrently, and return the names of those that succeeded."""
     waiting, made = iter(wanted), list[str]()
 
     async def work() -> None:
@@ -212,11 +214,11 @@ async def _side_by_side(bench: Bench, make: Callable[[str], Awaitable[None]], wa
 
 
 async def _open_all(bench: Bench, wanted: Sequence[str]) -> list[str]:
-    """Open networks with nodes of their own; those that are open."""
+    """Open networks that have their own nodes, and return the names of those that opened."""
     with bench.started(NAMESPACE):
         open_one = partial(_open, bench.api, bench.kubelet, bench.consortium, nodes=bench.nodes)
         opened = await _side_by_side(bench, open_one, wanted)
-        # What is left to do would be left in each copy, and for the start that is measured: the mark lags behind.
+        # The high-water mark lags behind. Let it settle, or each copy would start the measurement with pending work.
         await asyncio.sleep(MARK_INTERVAL.total_seconds())
         for name in opened:
             await _touch(bench.api, name)
@@ -226,14 +228,14 @@ async def _open_all(bench: Bench, wanted: Sequence[str]) -> list[str]:
 
 
 async def _touch(api: Api, name: str) -> None:
-    """Bring about a pass of a network."""
+    """Trigger a reconcile of a network."""
     await api.patch(f"{_NETWORKS}/{name}", {"metadata": {"annotations": {"touched": str(time.time())}}})
 
 
 async def _copy(bench: Bench, number: int) -> None:
     original = await read_network(bench.api, NAMESPACE, ORIGINAL)
     budget = resource_path("policy/v1", "PodDisruptionBudget", NAMESPACE, names.trusted_budget(ORIGINAL))
-    # Another build makes its own: they look otherwise.
+    # Another build creates these objects itself, because its versions differ.
     min_available = (await bench.api.get(budget))["spec"]["minAvailable"] if bench.build is REPOSITORY else None
 
     async def copy(name: str) -> None:
@@ -260,14 +262,14 @@ async def _until_health_says(process: OperatorProcess, key: str, number: int) ->
 
 
 async def _until_idle(requests: Requests) -> None:
-    """Until it makes no request and no connection to a node for longer than lies between two passes."""
+    """Wait until the operator has made no request or node connection for longer than one reconcile interval."""
     before = -1
     while before < (before := requests.kinds.total() + _sessions.total()):  # noqa: ASYNC110
         await asyncio.sleep(STEADY + 1)
 
 
 async def _start(bench: Bench, process: OperatorProcess) -> None:
-    """Print how long it takes until the operator watches every network, has observed it, and has nothing more to do."""
+    """Print how long the operator takes to watch every network, to observe them all, and to become idle."""
     requests, number, began, shaken = bench.count_anew(), bench.networks, time.monotonic(), _sessions.total()
     states: dict[str, Callable[[], Awaitable[None]]] = {
         "all watched": partial(_until_health_says, process, "networks", number)
@@ -275,7 +277,7 @@ async def _start(bench: Bench, process: OperatorProcess) -> None:
     if bench.build is REPOSITORY:
         states["all observed"] = partial(_until_health_says, process, "observed", number)
         states["idle"] = partial(_until_idle, requests)
-    else:  # it reads each network in each pass, and is never idle
+    else:  # Another build reads each network in every reconcile, and is never idle.
         states["all observed"] = partial(_until, lambda: len(requests.read_at) >= number)
         states["warmed up"] = partial(asyncio.sleep, 2 * STEADY)
     deadline = began + (PATIENCE if bench.build is REPOSITORY else PATIENCE_WITH_OTHERS)
@@ -294,10 +296,10 @@ async def _start(bench: Bench, process: OperatorProcess) -> None:
 
 
 async def _lose(bench: Bench, networks: Sequence[str]) -> None:
-    """End all nodes of these networks at once, and print when the last of their candidates is created, and how long
-    the passes of another network wait meanwhile.
+    """Kill all nodes of these networks together, and print when their first and last candidates are created.
 
-    No candidate starts: in this process it would hold up the other nodes, and the proxy.
+    Also print how long the reconciles of another network wait in that time. No candidate starts, because it would delay
+    the other nodes and the proxy in this process.
     """
     pods = [
         name
@@ -311,20 +313,20 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     async with asyncio.timeout(PATIENCE):
         while len(requests.candidates_at) < len(pods):
             waits.append(await _wait_of_a_pass(bench, requests))
-            await asyncio.sleep(1)  # for that pass to end
+            await asyncio.sleep(1)  # let that reconcile finish
     first, last = requests.candidates_at[0] - began, requests.candidates_at[len(pods) - 1] - began
     _say(f"{title}: the first candidate is created after {first:.2f} s, the last after {last:.2f} s")
     _say(f"{title}: passes of another network have begun after {', '.join(f'{one:.2f}' for one in waits)} s")
-    await asyncio.sleep(JUST_STARTED.total_seconds())  # for so long candidates are looked at eagerly
+    await asyncio.sleep(JUST_STARTED.total_seconds())  # the operator polls new candidates frequently for this long
 
 
 async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
-    """Change the network that is never lost; seconds from asking for that until the operator has read it."""
+    """Change the network that is never lost, and return the seconds until the operator reads it."""
     path = f"{_NETWORKS}/{ORIGINAL}"
     control_plane = bench.proxy.control_plane
 
     def touch() -> float:
-        """In a thread, for the loop may be busy with nodes that end."""
+        """This runs in a thread, because terminating nodes may keep the event loop busy."""
         headers = {"authorization": f"Bearer {control_plane.token}", "content-type": "application/merge-patch+json"}
         tls = ssl.create_default_context(cafile=str(control_plane.certificate))
         with httpx.Client(base_url=control_plane.url, headers=headers, verify=tls, trust_env=False) as http:
@@ -340,7 +342,7 @@ async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
 
 
 async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> None:
-    """Let time pass in which nothing happens but scrapes, and print what it has cost."""
+    """Measure and print the cost of an idle period in which only scrapes occur."""
     requests, began = bench.count_anew(), time.monotonic()
     used, shaken = _processor_seconds(process), _sessions.total()
     while (left := began + seconds - time.monotonic()) > 0:
@@ -384,7 +386,7 @@ _serve = http1.serve
 
 
 async def _open(api: Api, kubelet: Kubelet, consortium: Consortium, name: str, nodes: int) -> None:
-    # All nodes share this process: a thousand cannot look at their clocks every 10 ms.
+    # All nodes share this process, so a thousand of them cannot tick every 10 ms.
     await api.ask("POST", _NETWORKS, minimal(name, nodes=nodes, tickInterval="1s", ledgerSignatures={"delay": "100ms"}))
     status = await _reached(api, name, "AwaitingOpen")
     first = next(node["name"] for node in status["nodes"] if node.get("joinedAt"))
@@ -397,7 +399,7 @@ async def _open(api: Api, kubelet: Kubelet, consortium: Consortium, name: str, n
 
 
 async def _reached(api: Api, name: str, phase: str) -> Raw:
-    """The status of a network once it is in this phase."""
+    """Wait until a network is in `phase`, and return its status."""
     while True:
         status: Raw = (await api.get(f"{_NETWORKS}/{name}")).get("status") or {}
         if status.get("phase") == phase:
@@ -430,7 +432,7 @@ if __name__ == "__main__":
     given = parser.parse_args()
     http1.serve = _counted
     sys.setswitchinterval(0.0005)  # the proxy waits for the nodes' thread at each of its reads and writes
-    gc.set_threshold(10_000, 10, 1_000_000)  # a full collection would silence all nodes for seconds
-    with redirect_stdout(io.StringIO()):  # where `stage` logs
+    gc.set_threshold(10_000, 10, 1_000_000)  # a full collection would pause all nodes for seconds
+    with redirect_stdout(io.StringIO()):  # discard the log of `stage`
         sizes = [int(number) for number in given.numbers.split(",")]
         main(sizes, given.nodes, [other.resolve() for other in given.others], given.seconds)

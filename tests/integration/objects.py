@@ -1,4 +1,4 @@
-"""Objects that tests of the whole operator create, and waiting for what it makes of them."""
+"""Creates objects for tests of the whole operator, and waits for the operator to act on them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PATIENCE = 90.0
 
 
 async def until(what: str, probe: Callable[[], Awaitable[Any]]) -> Any:
-    """Whatever `look` finds first that is true; fails after a while with what was waited for."""
+    """Poll `probe` until it returns a true value, and return that value. On a timeout, fail with `what`."""
     deadline = time.monotonic() + PATIENCE
     while True:
         found = await probe()
@@ -84,7 +84,7 @@ async def first_pod(gateway: Gateway, namespace: str) -> Raw:
 
 
 async def settled(gateway: Gateway, namespace: str) -> Raw:
-    """The network once its status has stayed the same through two of the operator's looks."""
+    """Return the network after its resource version has stayed the same for 25 polls."""
     seen: list[str] = []
 
     async def probe() -> Raw | None:

@@ -1,4 +1,4 @@
-"""An operator that has a member of its own."""
+"""Support for tests in which the network has an operator member."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CONDITION = "OperatorMemberUsable"
 
 
 Grant = Callable[[], None]
-"""Gives the operator's account the right to read the member's Secret."""
+"""Grants the operator's ServiceAccount permission to read the member's Secret."""
 
 
 def condition(status: dict[str, Any]) -> dict[str, Any]:
@@ -26,7 +26,7 @@ def condition(status: dict[str, Any]) -> dict[str, Any]:
 
 
 def secret_of(member: GeneratedMember, key: str | None = None) -> dict[str, Any]:
-    """The Secret with the member's certificate and key; `key` is another one than its own."""
+    """Return the Secret with the member's certificate and key. `key` replaces the member's own key."""
     texts = {"tls.crt": member.certificate_pem, "tls.key": key or member.key_pem}
     return {
         "metadata": {"name": SECRET},
@@ -40,7 +40,7 @@ def usable(watch: NetworkWatch) -> bool:
 
 
 def gone(name: str) -> Callable[[NetworkWatch], bool]:
-    """Whether a node is on record no more, or no part of the service any more."""
+    """Return a predicate that is true when a node has left the status or the service's configuration."""
 
     def probe(watch: NetworkWatch) -> bool:
         trusted = set((watch.status.get("configuration") or {}).get("nodes") or [])
@@ -50,7 +50,7 @@ def gone(name: str) -> Callable[[NetworkWatch], bool]:
 
 
 async def lose_one(world: World) -> tuple[str, int]:
-    """A node that dies, and the version of the status before that."""
+    """Kill one serving node. Return its name, and the number of network versions that were seen before the kill."""
     await world.watch.until("the operator's member is active", usable)
     version = len(world.watch.versions)
     [*_, victim] = world.watch.nodes(serving=True)

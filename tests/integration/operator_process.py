@@ -1,4 +1,4 @@
-"""The operator as its own process, as in a pod but for the kubeconfig."""
+"""Runs the operator as a separate process, as in a pod except that it uses a kubeconfig."""
 
 from __future__ import annotations
 
@@ -17,19 +17,17 @@ OPERATOR = Path(__file__).resolve().parents[2] / "operator"
 
 @dataclass
 class OperatorProcess:
-    """A running operator."""
-
     process: subprocess.Popen[bytes]
     log: Path
     health_port: int
 
     def kill(self) -> None:
-        """End it between any two of its steps."""
+        """Kill the operator, which can happen between any two steps."""
         self.process.kill()
         self.process.wait()
 
     def stop(self) -> int:
-        """End it as Kubernetes does; its exit code."""
+        """Send SIGTERM as Kubernetes does, and return the exit code."""
         self.process.send_signal(signal.SIGTERM)
         return self.process.wait(60)
 
@@ -38,7 +36,7 @@ class OperatorProcess:
 def operator(
     kubeconfig: Path, namespace: str, log: Path, python: str = sys.executable, /, **environment: str
 ) -> Iterator[OperatorProcess]:
-    """An operator that watches one namespace, with more of an `environment`; ended on leaving, if it still runs."""
+    """Run an operator that watches one namespace, with extra `environment` variables. Kill it on exit if it runs."""
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = int(free.getsockname()[1])

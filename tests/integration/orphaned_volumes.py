@@ -1,4 +1,4 @@
-"""A network that is deleted and created again, and finds its old volumes."""
+"""Support for tests in which a network is deleted and recreated, and finds its old volumes."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from integration.world.world import NETWORK, World
 
 
 def decidable(watch: NetworkWatch) -> Raw | None:
-    """What was found, once a decision can be made about it."""
+    """Return `status.orphanedVolumes` if it has a token for a decision, and otherwise None."""
     found: Raw = watch.status.get("orphanedVolumes") or {}
     return found if "token" in found else None
 
@@ -23,16 +23,16 @@ async def create_again(world: World) -> None:
         "metadata": {"name": NETWORK},
         "spec": world.watch.versions[-1]["spec"],
     }
-    world.watch.versions.clear()  # it is another object
+    world.watch.versions.clear()  # the new network is a different object
     await world.api.ask("POST", world.path.rpartition("/")[0], manifest)
 
 
 async def collect_garbage(world: World) -> None:
-    """Remove what the network owned, as Kubernetes does; no controller runs here."""
+    """Delete the objects that the network owned, because no garbage collector runs here."""
     for kind in ("api/v1/{}/services", "api/v1/{}/configmaps", "apis/policy/v1/{}/poddisruptionbudgets"):
         path = "/" + kind.format(f"namespaces/{world.namespace}")
         listed = await world.api.get(f"{path}?labelSelector={labels.selector_of(NETWORK)}")
         for one in listed["items"]:
             if one["metadata"].get("ownerReferences"):
-                with contextlib.suppress(ApiError):  # the operator may have been faster
+                with contextlib.suppress(ApiError):  # the operator may have deleted it first
                     await world.api.ask("DELETE", f"{path}/{one['metadata']['name']}")

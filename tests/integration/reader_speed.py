@@ -1,10 +1,12 @@
-"""How fast ledgers are read: `python -m integration.reader_speed [ENTRIES [MEGABYTES [ROUNDS]]]`.
+"""Measures how fast ledgers are read: `python -m integration.reader_speed [ENTRIES [MEGABYTES [ROUNDS]]]`.
 
-One file of so many small entries is read by our reader, by that of the checkout which `EARLIER_OPERATOR` names, and by
-that of PyPI's `ccf` 7: each in a process of its own on one core, in turn; as a committed file, and as one that is still
-written. What counts is the least processor time of the rounds, less that for a ledger of a few entries, which is the
-start of the program. Then a ledger of so many megabytes is surveyed twice, as by a candidate. Not a test: its numbers
-are for docs/reference/performance.md.
+Three readers take turns to read one file of ENTRIES small entries: ours, the one in the checkout that
+`EARLIER_OPERATOR` names, and the one in `ccf` 7 from PyPI. Each runs in its own process on one core, and reads the file
+both as a committed file and as an open one. The result is the lowest CPU time of all rounds, minus the startup time,
+which is measured with a ledger of a few entries.
+
+A ledger of MEGABYTES is then surveyed twice, as a candidate does. This is not a test. It produces the figures for
+docs/reference/performance.md.
 """
 
 from __future__ import annotations
@@ -35,7 +37,7 @@ SIGNED_EVERY = 1000
 
 @dataclass(frozen=True)
 class Reader:
-    """A module that is run with these arguments and a ledger's directory, where it is imported from, and by whom."""
+    """A reader module: its import path, its arguments before the ledger directory, and the Python that runs it."""
 
     name: str
     packages: Path
@@ -43,7 +45,7 @@ class Reader:
     python: Path = Path(sys.executable)
 
     def processor_seconds(self, ledger: Path) -> float:
-        """Raises CalledProcessError unless it finds the ledger whole."""
+        """Return the CPU time to read `ledger`. Raise CalledProcessError unless the reader finds it intact."""
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
         command, path = [str(self.python), "-m", *self.arguments, str(ledger)], {"PYTHONPATH": str(self.packages)}
         subprocess.run(command, env={**os.environ, **path}, stdout=subprocess.DEVNULL, check=True)
@@ -52,7 +54,6 @@ class Reader:
 
 
 def main(entries: int = 200_000, megabytes: int = 1000, rounds: int = 3) -> None:
-    """Measure and print."""
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     with tempfile.TemporaryDirectory() as scratch:
         _compare_readers(Path(scratch), entries, rounds)
@@ -64,7 +65,7 @@ def _readers(place: Path) -> Iterator[Reader]:
     yield Reader("stage", Path(__file__).parents[2] / "operator", survey)
     if earlier := os.environ.get("EARLIER_OPERATOR"):
         packages = Path(earlier).resolve() / "operator"
-        if not (packages / "ccf_operator").is_dir():  # ours might be imported in its place
+        if not (packages / "ccf_operator").is_dir():  # Python could otherwise import our own package instead.
             sys.exit(f"EARLIER_OPERATOR names no checkout: {earlier}")
         yield Reader("stage of the earlier operator", packages, survey)
     python = install_ccf_7(place / "ccf-7")

@@ -1,4 +1,4 @@
-"""Nodes that are replaced by others of a new image."""
+"""Support for tests that roll out a new image."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ NEW_IMAGE = "registry.example/ccf-app:7.0.1"
 
 
 def complete(watch: NetworkWatch) -> bool:
-    """Whether all nodes are replaced."""
+    """Return whether the rollout has replaced all nodes."""
     return (watch.status.get("rollout") or {}).get("phase") == RolloutPhase.COMPLETE

@@ -1,4 +1,4 @@
-"""When an operator leaves a network at rest."""
+"""Detects when an operator treats a network as idle."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from integration.world.operators import RunningOperator
 from integration.world.proxy import Call
 
 QUIET = 7.0
-"""Seconds without a request after which a network is at rest: passes would be 5 s apart."""
+"""A network is idle after this many seconds without a request. Reconciles would otherwise be 5 s apart."""
 
 
 def about_network(call: Call) -> bool:
-    """Whether a request is for a network, and not for the operator's own rights or definitions."""
+    """Return whether a request concerns a network, and not the operator's own RBAC permissions or CRDs."""
     return not call.watches and "/namespaces/" in call.path and "rolebindings" not in call.path
 
 
 async def rested(operator: RunningOperator) -> None:
-    """Until the operator only watches."""
+    """Wait until the operator sends no more requests about a network, other than watches."""
     async with asyncio.timeout(120):
         while True:
             asked = len(operator.proxy.calls)

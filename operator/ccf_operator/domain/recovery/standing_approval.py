@@ -51,8 +51,8 @@ def judge_standing_approval(
     """Return whether `standing` approves the best candidate, given the possible data loss in `assessment`."""
     for objections in (
         _administrator_decides(context),
-        _loss_beyond_terms(context, best, assessment),
-        _unproven_terminations(context),
+        loss_beyond_terms(context, best, assessment),
+        unproven_terminations(context),
     ):
         if (why := next(objections, None)) is not None:
             return NotCovered(why)
@@ -79,7 +79,7 @@ def _administrator_decides(context: ReadOnlyContext) -> Iterator[str]:
         yield f"Volume {volume} is excluded."
 
 
-def _loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> Iterator[str]:
+def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> Iterator[str]:
     """Yield the data loss that is known, or that is possible for another reason than too few complete ledgers."""
     findings, mark = list(assessment.findings), context.status.high_water_mark
     if mark is not None and mark.service == context.attempt.base_service:
@@ -95,7 +95,7 @@ def _loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Lo
             yield f"The writes of node {record.name} are known not to have reached its volume."
 
 
-def _unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
+def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
     """Yield the nodes that may still be committing transactions, or whose ledger is on none of the volumes."""
     attempt = context.attempt
     for record in _old_nodes(context):

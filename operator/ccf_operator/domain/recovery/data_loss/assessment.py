@@ -53,7 +53,7 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
         lambda node: why_writes_may_be_lost(status, recovery_spec, node),
         doubtful.public_key if doubtful is not None else None,
     )
-    findings = list(ledgers.findings)
+    findings = [*ledgers.findings, *find_erased_openings(status, attempt, recovery_spec)]
     if status.adopted is not None:
         findings += map(LaterServiceLost, status.adopted.possible_loss)
     if attempt.base_attempt is not None:
@@ -62,6 +62,27 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
         elif findings:
             findings += _openings_shown(attempt)
     return LossAssessment(tuple(findings))
+
+
+def find_erased_openings(
+    status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery
+) -> Iterator[LaterServicePossible]:
+    """Yield the volumes from which a power failure may have erased the opening of a failed attempt's service.
+
+    Members can open a recovered service before they are asked to. Its ledgers rule that out only if they are complete.
+    """
+    prior = status.prior_network(Opening.DOUBTFUL)
+    if prior is None or attempt.base_attempt is not None:
+        return
+    nodes, read = prior.configuration.nodes, {it.volume for it in attempt.candidates if it.survey is not None}
+    # A service whose writes are known to be missing is held closed until an administrator aborts its attempt.
+    harmless = (None, DiskDoubt.WRITES_MISSING)
+    doubted = [node for node in nodes if why_writes_may_be_lost(status, recovery_spec, node) not in harmless]
+    if len(nodes) - len(doubted) < deciding_minority(len(nodes)):
+        # Approval tokens include a digest of this text, so keep its wording.
+        detail = f"it may lack the last writes of the service {prior.public_key[:8]}, which may have been opened"
+        for volume in sorted(read.intersection(map(prior.node_volumes.get, doubted))):
+            yield LaterServicePossible(volume, detail)
 
 
 def shows_opening(best: Candidate | None) -> bool:

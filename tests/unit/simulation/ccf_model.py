@@ -96,6 +96,19 @@ class Generation:
 
     base: int
     entries: Log = field(default_factory=list)
+    synced: int = 0
+    """How many of the entries are certain to be on the disk. The others may be only in a page cache."""
+    is_synchronous: bool = False
+    """Whether every write really reaches the disk before it returns, whatever the operator has recorded."""
+
+    def sync(self) -> None:
+        self.synced = len(self.entries)
+
+    def lose_cache(self, unsynced: int) -> None:
+        """Lose up to this many of the last entries. Linux had written back the earlier ones, and always the first."""
+        if not self.is_synchronous:
+            del self.entries[max(len(self.entries) - unsynced, self.synced, 1) :]
+        self.sync()
 
 
 @dataclass
@@ -139,6 +152,12 @@ class Process:
     rotten: bool = False
     """It will not come to the end of that."""
     decrypted: bool = False
+    replies_before_writing: bool = False
+    """Whether it reports a commit before it writes it if it needs no other node, as from CCF 7.0.15."""
+    unwritten: int = 0
+    """How many of its last entries it has not passed to the kernel yet."""
+    cached_in_vm: int = 0
+    """How many unsynced entries are lost with the pod's own VM when the process terminates."""
     version: str | None = None
     """The CCF version that it reports. Without one, it behaves like a version before 7.0.0-dev10."""
 
@@ -156,11 +175,22 @@ class Process:
 
     def append(self, entry: Entry) -> None:
         self.disk.entries.append(entry)
+        self.unwritten = 0
+
+    def terminate(self) -> None:
+        if self.alive and self.unwritten:
+            del self.disk.entries[-self.unwritten :]
+        if self.alive and self.cached_in_vm:
+            self.disk.lose_cache(self.cached_in_vm)
+        self.alive = self.leads = False
 
     def take(self, log: Log) -> None:
         """Become a copy of a primary's log: what differs is cut off."""
         assert log[: len(self.prefix)] == self.prefix, "a node never changes what its ancestors hold"
-        self.disk.entries[:] = log[len(self.prefix) :]
+        disk, entries = self.disk, log[len(self.prefix) :]
+        while disk.entries[: disk.synced] != entries[: disk.synced]:
+            disk.synced -= 1
+        disk.entries[:] = entries
 
     def discard_unsigned(self) -> None:
         if self.disk.entries and not self.disk.entries[-1].signed:
@@ -255,6 +285,7 @@ class Ccf:
     def tick(self) -> None:
         """Time for what happens by itself: primaries step down, others are elected, joiners ask, logs spread."""
         for process in list(self.processes.values()):
+            process.unwritten = 0
             if process.leads and process.runs and not self._has_quorum(process):
                 process.become_follower()
         for process in sorted(self.processes.values(), key=lambda p: (end_of(p.log), p.pod), reverse=True):
@@ -365,8 +396,10 @@ class Ccf:
 
     def write(self, leader: Process, to: Iterable[Process] | None = None) -> tuple[int, Entry]:
         """A client's transaction, replicated to all or only to some."""
-        entry = Entry(leader.view, self._new("write"))
+        entry, unwritten = Entry(leader.view, self._new("write")), leader.unwritten
         leader.append(entry)
+        if leader.replies_before_writing and self._known(leader) == {leader.node_id}:
+            leader.unwritten = unwritten + 1
         seqno = len(leader.log)
         self.spread(leader, to)
         return seqno, entry

@@ -16,6 +16,7 @@ from unit.simulation.history import History
 from unit.simulation.kubernetes_model import Machine, Pod
 from unit.simulation.late_votes import late_vote
 from unit.simulation.platform_events import PLATFORM
+from unit.simulation.power_events import POWER
 
 REFUSABLE: tuple[type[fx.Effect], ...] = (
     fx.CreateNode,
@@ -395,5 +396,5 @@ def event_sequence(*steps: str | tuple[str, int, int]) -> list[Event]:
 def happen(history: History, sequence: list[Event]) -> None:
     """Apply the events one after the other; what must hold is checked after each."""
     for event in sequence:
-        HAPPENS[event.kind](history, event.pick, event.how)
+        (HAPPENS.get(event.kind) or POWER[event.kind])(history, event.pick, event.how)
         history.check()

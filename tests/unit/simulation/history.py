@@ -28,6 +28,7 @@ from ccf_operator.domain.observation import (
     MemberFiles,
     Observation,
     OperatorView,
+    PolicyInputs,
     SpecReferences,
     VolumeSnapshotView,
 )
@@ -53,7 +54,12 @@ from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, 
 from unit.simulation.status_invariants import assert_refusals_are_told, assert_told
 
 NOTHING_HEARD = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
-INPUTS = SpecReferences(constitution=(("actions.js", "//"),), members=(MemberFiles("alice", "PEM", "PEM", None, None),))
+HOST_DATA = digest("policy")
+INPUTS = SpecReferences(
+    constitution=(("actions.js", "//"),),
+    members=(MemberFiles("alice", "PEM", "PEM", None, None),),
+    policy=PolicyInputs(texts={HOST_DATA: "policy"}),
+)
 
 
 class History:
@@ -83,6 +89,8 @@ class History:
         self.status = NetworkStatus()
         self.committed: dict[int, Entry] = {}
         """What clients have seen committed, by seqno."""
+        self.committed_at: dict[Entry, datetime] = {}
+        """When clients first saw each entry committed."""
         self.decisions: list[DecisionView] = []
         """What people have decided; each names the token it was given for."""
         self.tokens: list[str] = []
@@ -157,6 +165,7 @@ class History:
                 for pod in running
                 if pod.process is not None and pod.process.alive and self._reachable(pod)
             },
+            syncs=self.cluster.sync_reports(self.now),
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
         )
 
@@ -443,6 +452,7 @@ class History:
             return
         for seqno, entry in enumerate(leader.log[: leader.commit], 1):
             known = self.committed.setdefault(seqno, entry)
+            self.committed_at.setdefault(entry, self.now)
             if known != entry and not self.must.may_part(self):
                 raise Violation(f"{known.what} was committed at {seqno}; now {entry.what} is")
 
@@ -683,7 +693,7 @@ class History:
         self.cluster.too_little_for = None
         self.free_stuck()
         for pod in self.cluster.pods.values():
-            pod.impostor = False
+            pod.impostor, pod.sync_hangs_since = False, None
         for process in self.ccf.processes.values():
             process.frozen = process.mute = process.slow = False
             process.answers_after = 0.0
@@ -818,7 +828,7 @@ class History:
         before = self.status
         for _ in range(3):
             plan = self.reconcile()
-            if self.status != before:
+            if _without_confirmation(self.status) != _without_confirmation(before):
                 raise Violation("a network at rest gets another status at each pass")
             busy = [e for e in plan.effects if not isinstance(e, fx.ApplyServices | fx.ApplyIdentity | _APPLIED)]
             if busy:
@@ -848,6 +858,11 @@ def _identity_of(status: NetworkStatus) -> IdentityView:
     service = status.service
     created = str(service.create_tx_id) if service.create_tx_id is not None else None
     return IdentityView(service.public_key, service.recovery_count, created)
+
+
+def _without_confirmation(status: NetworkStatus) -> dict[str, object]:
+    """Return the status without the time that a standing approval makes the operator update periodically."""
+    return status.model_dump(exclude={"high_water_mark": {"confirmed_at"}})
 
 
 def _as_persisted(status: NetworkStatus) -> NetworkStatus:

@@ -39,6 +39,7 @@ from unit.simulation.ccf_model import (
     service_of,
     status_of,
 )
+from unit.simulation.durability_invariants import StandingTerms, check_durable_condition
 from unit.simulation.kubernetes_model import Violation
 
 if TYPE_CHECKING:
@@ -69,6 +70,8 @@ class Invariants:
         """Keys of services that a person has given up where there were two."""
         self._forgone: set[str] = set()
         """Keys of services that a person has had recovered although something might be missing then."""
+
+        self._standing = StandingTerms()
 
         self._requested: set[str] = set()
         """The keys of the services that members were ever asked to act on."""
@@ -101,6 +104,7 @@ class Invariants:
         """At any moment."""
         self._record_what_was_opened(history)
         self._record_what_was_committed(history)
+        self._standing.record(history)
         self.rule_4_ancestors_stay_as_they_are(history)
         self.rule_8_the_winner_has_all_that_was_committed(history)
         self.rule_9_the_mark_was_committed_by_the_open_service(history)
@@ -130,12 +134,16 @@ class Invariants:
         self.rules_14_17_lineages_are_of_open_services_and_whole(history)
         self.rule_18_a_node_is_who_it_was(history)
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
+        self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
         self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
         self._attempt = history.status.attempt
         self._nodes = {record.name: record for record in history.status.nodes}
 
     def rule_31_members_reach_one_service(self, history: History) -> None:
         member_endpoint.check_one_service(history, self._requested)
+
+    def rule_8_durability_is_claimed_only_if_it_is_in_effect(self, history: History) -> None:
+        check_durable_condition(history)
 
     def rule_22_those_who_stay_are_a_quorum(self, history: History) -> None:
         """Of each change of an open service's nodes by which one that lives makes way for another."""
@@ -320,6 +328,8 @@ class Invariants:
 
     def rule_4_ancestors_stay_as_they_are(self, history: History) -> None:
         """What a candidate reads is the same as long as it runs."""
+        if history.cluster.has_shared_storage:
+            return  # A node that was wrongly declared lost can still write to its volume.
         for name, claim in history.cluster.claims.items():
             for generation, node in claim.claimed.items():
                 process = history.ccf.processes.get(node)
@@ -397,6 +407,8 @@ class Invariants:
         lost = [n for n, entry in history.committed.items() if len(log) < n or log[n - 1] != entry]
         if lost and (attempt.approval is None or not attempt.approval.possible_loss):
             raise Violation(f"{winner.node} is chosen without {history.committed[lost[0]].what} at {lost[0]}")
+        if attempt.approval is not None and attempt.approval.standing is not None:
+            self._standing.check(history, attempt, {seqno: history.committed[seqno] for seqno in lost})
         if attempt.approval is not None and attempt.approval.possible_loss:
             self._forgone.add(attempt.base_service)
         for seqno in lost:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, NodePlatform, NodeRecord, PodState
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.layout import STAGE
@@ -17,6 +18,7 @@ from ccf_operator.domain.observation import (
     MachineView,
     PersistentVolumeView,
     PodView,
+    SyncReport,
     Terminated,
     staged_with,
 )
@@ -25,6 +27,7 @@ from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.staging_pods import needs_staging_pod
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
+from simulator.versions import Version
 from unit.simulation.ccf_model import (
     Ccf,
     Generation,
@@ -51,6 +54,7 @@ STORAGE_CLASSES = ("standard", "fast")
 """Those that exist, the default first."""
 COPYING_RUNTIME = "kata-without-shared-fs"
 """A RuntimeClass that gives a pod a copy of its volume, so that the node's writes never reach the volume."""
+_EARLY_REPLIES = Version.parse("7.0.15")
 FIRST_UID = "0f1e2d3c-0000-0000-0000-000000000000"
 
 
@@ -72,6 +76,8 @@ class Machine:
     cordoned: bool = False
     lingers: bool = False
     """Its pods are still there, though somebody has said that it is gone: no controller has got to them yet."""
+    cached: list[Generation] = field(default_factory=list)
+    """The generations that were written through its page cache since it booted."""
 
     @property
     def works(self) -> bool:
@@ -137,6 +143,16 @@ class Pod:
     is_staging: bool = False
     """Whether this is a staging pod, which runs only `stage`."""
     is_gated: bool = False
+    sync_hangs_since: datetime | None = None
+
+    @property
+    def durability(self) -> Durability:
+        """The durability that the pod was created for."""
+        return self.record.durability.mode if self.record.durability is not None else Durability.NONE
+
+    @property
+    def has_sync_container(self) -> bool:
+        return self.durability is Durability.PERIODIC and not self.is_staging and not self.record.own_vm
 
     @property
     def follows_staging_pod(self) -> bool:
@@ -186,6 +202,8 @@ class Claim:
     """Nothing can be written to it."""
     damage: int | None = None
     """A survey finds that only so many entries are whole."""
+    looks_empty: bool = False
+    """Candidates find no ledger, for example because another disk was mounted."""
     foreign: bool = False
     """Another hand has put something there."""
     storage_class: str = STORAGE_CLASSES[0]
@@ -255,6 +273,12 @@ class Kubernetes:
         """By image, the one that new pods fare as with."""
         self.platform: NodePlatform | None = NodePlatform.VIRTUAL
         """The platform that new nodes report. With None, their reports cannot be read."""
+        self.supports_synchronous_writes = True
+        """Whether the volumes' file system obeys the flag for synchronous writes."""
+        self.has_shared_storage = False
+        """Whether every host can mount every volume, even while another host writes to it."""
+        self.cached_in_vms = 0
+        """How many unsynced entries a pod with its own VM loses when it terminates."""
         self.uids = 0
         self.network_uid = FIRST_UID
         self.identity: IdentityView | None = None
@@ -403,6 +427,9 @@ class Kubernetes:
     # What happens by itself
 
     def tick(self, now: datetime) -> None:
+        for pod in self.pods_and_orphans():
+            if pod.durability is Durability.PERIODIC and pod.process is not None and pod.sync_hangs_since is None:
+                pod.process.disk.sync()  # The sync also runs once after CCF has exited.
         for pod in list(self.pods.values()):
             if not pod.is_gated:
                 self._schedule(pod)
@@ -507,11 +534,11 @@ class Kubernetes:
             and m.exists
             and not m.tainted
             and not m.cordoned
-            and claim.machine in (None, m.name)
+            and (claim.machine in (None, m.name) or self.has_shared_storage)
             and (m.name not in held or pod.labels.get(labels.ROLE) == labels.Role.CANDIDATE.value)
         ]
         if free:
-            pod.machine = claim.machine = free[0]
+            pod.machine = claim.machine = claim.machine if claim.machine in free else free[0]
 
     def _sync(self, pod: Pod, machine: Machine, now: datetime) -> None:
         if pod.rejected is not None:
@@ -589,9 +616,20 @@ class Kubernetes:
             self._survey(pod, claim)
         else:
             pod.stage_code, claim.staged[generation] = 0, Staged()
+        if pod.stage_code == 0 and pod.durability is Durability.SYNCHRONOUS:
+            self._enable_synchronous_writes(pod, claim.generations[generation])
+
+    def _enable_synchronous_writes(self, pod: Pod, disk: Generation) -> None:
+        """Set the flag and report it. A pod's own VM mounts the volume differently, which `stage` cannot see."""
+        works = self.supports_synchronous_writes
+        disk.is_synchronous = works and not pod.record.own_vm
+        report = json.loads(pod.stage_message) if pod.stage_message else {"version": 1, "outcome": "Staged"}
+        pod.stage_message = json.dumps(report | {"sync": {"latencyMs": 1} if works else {"problem": "It is zfs."}})
 
     def _require_no_writer(self, pod: Pod) -> None:
-        if running := [p for p in self._writers(pod.volume) if not _is_late(pod, p)]:
+        """A writer on another host is an exception. It was wrongly declared lost, and `stage` can miss it."""
+        running = [p for p in self._writers(pod.volume) if not _is_late(pod, p)]
+        if running := [p for p in running if p.machine == pod.machine or not self.has_shared_storage]:
             raise Violation(f"candidate {pod.name} starts on {pod.volume} while {running[0].name} writes to it")
 
     def _start_ccf(self, pod: Pod) -> None:
@@ -619,7 +657,11 @@ class Kubernetes:
                 if pod.record.command is Command.START
                 else self.ccf.join(pod.name, pod.record.join_target or "", pod.record.service_certificate, disk)
             )
-        if pod.image == CRASHING_IMAGE and pod.process is not None:
+        assert pod.process is not None
+        self.machines[pod.machine or ""].cached.append(disk)
+        pod.process.cached_in_vm = self.cached_in_vms if pod.record.own_vm else 0
+        pod.process.replies_before_writing = Version.parse(pod.record.image_version or "6.0.0") >= _EARLY_REPLIES
+        if pod.image == CRASHING_IMAGE:
             self._end(pod.process)
 
     def _refuse(self, pod: Pod, claim: Claim, generation: int) -> None:
@@ -650,16 +692,19 @@ class Kubernetes:
             pod.stage_code = 4
             return
         log = read_lineage(claim.generations[number] for number in pod.lineage)
-        if not log:
+        if not log or claim.looks_empty:
             pod.stage_code = 4 if log is None else 5
             return
+        for number in pod.lineage:
+            claim.generations[number].sync()
         whole = log if claim.damage is None else log[: claim.damage]
         is_partial, planned = len(whole) < len(log), pod.record.history
         uncompared = self.has_long_ledgers and planned is not None and planned.compare_ms is not None
         whole = log if uncompared else whole
         found = {**_survey(whole, len(log)), **_later_services(claim, pod), "uncomparedBytes": int(uncompared)}
         snapshot = self.snapshot if planned is not None and planned.least_snapshot is not None else None
-        pod.stage_code, pod.stage_message = 0, json.dumps({"version": 1, "survey": found, "snapshot": snapshot})
+        report = {"version": 1, "outcome": "Staged", "survey": found, "snapshot": snapshot, "synced": pod.lineage[-1]}
+        pod.stage_code, pod.stage_message = 0, json.dumps(report)
         claim.staged[pod.record.generation] = Staged(whole or log[:1], is_partial, snapshot, aborts=not whole)
 
     def _recover(self, pod: Pod, staged: Staged, disk: Generation) -> None:
@@ -672,7 +717,7 @@ class Kubernetes:
         pod.process.partial, pod.process.startup_seqno = staged.is_partial, staged.snapshot or 0
 
     def _end(self, process: Process) -> None:
-        process.alive = process.leads = False
+        process.terminate()
 
     def collect(self, owner_uid: str) -> None:
         """What belonged to a network that is gone goes, as far as no finalizer holds it."""
@@ -712,14 +757,14 @@ class Kubernetes:
         self.claims[volume].full = False
 
     def power_off(self, name: str, *, unsynced: int = 0) -> None:
-        """A power cut: what was written last may not be on the disk."""
+        """Cut the power. Each ledger loses up to `unsynced` entries that are not synced, even if CCF has exited."""
         machine = self.machines[name]
         machine.on = False
         for pod in self.pods_and_orphans():
             if pod.machine == name and pod.process is not None and pod.process.alive:
                 self._end(pod.process)
-                entries = pod.process.disk.entries
-                del entries[max(len(entries) - unsynced, 1) :]
+        while machine.cached:
+            machine.cached.pop().lose_cache(unsynced)
 
     def power_on(self, name: str, *, says: str = "Unknown") -> None:
         """A machine is back; its kubelet gives this reason for the end of what had run there."""
@@ -809,7 +854,18 @@ class Kubernetes:
             claim=pod.volume,
             generation=pod.record.generation,
             runtime_class=pod.runtime_class,
+            own_vm=bool(pod.record.own_vm),
+            durability=pod.durability,
+            syncer=ContainerView(running=pod.seen.running) if pod.has_sync_container else None,
         )
+
+    def sync_reports(self, now: datetime) -> dict[str, SyncReport]:
+        """Return what the `sync` containers of the running nodes report."""
+        return {
+            pod.name: SyncReport((now - (pod.sync_hangs_since or now)).total_seconds())
+            for pod in self.pods.values()
+            if pod.has_sync_container and pod.seen.running and self.machines[pod.machine or ""].works
+        }
 
     def claim_views(self) -> dict[str, ClaimView]:
         return {

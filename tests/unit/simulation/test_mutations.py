@@ -21,6 +21,7 @@ from unittest.mock import ANY
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, Ended, LedgerHistory, TerminationEvidence
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.ledger import branches
@@ -33,6 +34,7 @@ from ccf_operator.domain import effects
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
+from ccf_operator.domain.nodes.durability import is_synchronous, updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.quorum import quorum_loss as loss
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
@@ -112,6 +114,45 @@ class Mutation:
         done = test(**fixtures, **self.shown_by.parameters)
         if iscoroutine(done):
             await done
+
+
+def _power_cut(name: str) -> UnitTest:
+    return UnitTest("simulation.test_power_cuts", "test_disaster_loses_only_what_was_approved", {"name": name})
+
+
+def _standing(name: str) -> UnitTest:
+    return UnitTest("simulation.test_standing_approval", name)
+
+
+def _has_mode(mode: Durability) -> Callable[[Any], bool]:
+    return lambda record: record.durability is not None and record.durability.mode is mode
+
+
+def _durable_if(condition: Callable[[Any, Any], bool]) -> Callable[[Any, Any], Ended | None]:
+    """Return a `with_disk_evidence` for which a terminated node's writes are on the disk if the condition holds."""
+
+    def mutated(context: Any, record: Any) -> Ended | None:
+        if record.ended is not None and condition(context, record):
+            return record.ended.model_copy(update={"durable": True})
+        return with_disk_evidence(context, record)
+
+    return mutated
+
+
+def _ignores_own_vm(record: Any, pod: Any, report: Any) -> Any:
+    return updated_durability(record.model_copy(update={"own_vm": None}), pod, report)
+
+
+def _window_from_last_answer(context: Any) -> timedelta:
+    return context.status.quorum.since - context.status.high_water_mark.seen_at
+
+
+def _window_until_quorum_was_unseen(context: Any) -> timedelta:
+    return context.status.quorum.unseen_since - context.status.high_water_mark.confirmed_at
+
+
+def _only_unreachable(attempt: Any) -> list[Any]:
+    return [candidate for candidate in attempt.candidates if candidate.result is CandidateResult.UNREACHABLE]
 
 
 def _finds_nothing(_context: Any, _since: Any, _trusted: Any) -> None:
@@ -861,6 +902,121 @@ MUTATIONS = (
             "test_recovery_requires_approval_unless_enough_nodes_had_no_vm",
             {"with_vm": 3, "trust": True, "required": True},
         ),
+    ),
+    Mutation(
+        8,
+        "a deleted Node suffices for a standing approval",
+        "domain.recovery.standing_approval.unproven_terminations",
+        lambda _context: iter(()),
+        _power_cut("deleted Nodes"),
+    ),
+    Mutation(
+        8,
+        "the loss is measured from the answer of a survivor that lags",
+        "domain.recovery.standing_approval.loss_window",
+        _window_from_last_answer,
+        _power_cut("operator was down"),
+    ),
+    Mutation(
+        8,
+        "the loss is measured until the operator lost sight of the quorum",
+        "domain.recovery.standing_approval.loss_window",
+        _window_until_quorum_was_unseen,
+        _power_cut("late taint"),
+    ),
+    Mutation(
+        8,
+        "a node without a quorum confirms the high-water mark",
+        "domain.quorum.service.shows_latest_commit",
+        _yes,
+        _power_cut("operator was down"),
+    ),
+    *(
+        Mutation(
+            8,
+            f"{name} count as verified",
+            "domain.recovery.standing_approval.unverified_candidates",
+            _only_unreachable,
+            _power_cut(name),
+        )
+        for name in ("empty volumes", "damaged volumes")
+    ),
+    Mutation(
+        8,
+        "a standing approval waives a transaction that is known to be missing",
+        "domain.recovery.standing_approval.loss_beyond_terms",
+        lambda *_: iter(()),
+        _power_cut("known loss"),
+    ),
+    Mutation(
+        8,
+        "an unread volume needs no taint",
+        "domain.recovery.standing_approval.is_out_of_service",
+        _yes,
+        _standing("test_unread_volume_on_a_host_without_the_taint_is_not_approved"),
+    ),
+    Mutation(
+        8,
+        "a power cut cannot erase an opening that the operator did not see",
+        "domain.recovery.data_loss.assessment.find_erased_openings",
+        lambda *_: (),
+        _power_cut("erased opening"),
+    ),
+    Mutation(
+        8,
+        "a single node has written every commit",
+        "domain.recovery.data_loss.assessment.may_commit_before_writing",
+        _no,
+        _power_cut("single node"),
+    ),
+    Mutation(
+        8,
+        "synchronous writes count although they were not verified",
+        "domain.nodes.durability.is_synchronous",
+        _has_mode(Durability.SYNCHRONOUS),
+        _power_cut("flag without effect"),
+    ),
+    Mutation(
+        8,
+        "a staging pod verifies the mount of a confidential VM",
+        "domain.nodes.durability.updated_durability",
+        _ignores_own_vm,
+        _power_cut("flag set outside the VM"),
+    ),
+    Mutation(
+        8,
+        "the spec's durability counts for every generation",
+        "domain.nodes.durability.with_disk_evidence",
+        _durable_if(lambda context, _record: context.spec.durability is Durability.SYNCHRONOUS),
+        _power_cut("generations from before the change"),
+    ),
+    Mutation(
+        8,
+        "a synchronous node on a host that was declared lost has stopped writing",
+        "domain.nodes.durability.with_disk_evidence",
+        _durable_if(lambda _context, record: is_synchronous(record)),
+        _power_cut("partitioned writer"),
+    ),
+    Mutation(
+        8,
+        "a periodic sync proves that nothing is missing",
+        "domain.nodes.durability.is_synchronous",
+        _has_mode(Durability.PERIODIC),
+        _power_cut("hung sync"),
+    ),
+    Mutation(
+        8,
+        "a sync that hangs is not reported",
+        "domain.observation.SyncReport.is_overdue",
+        False,
+        _power_cut("hung sync"),
+    ),
+    Mutation(
+        8,
+        "a power loss after the termination is not noticed",
+        "domain.nodes.durability.with_disk_evidence",
+        _durable_if(lambda _context, record: record.ended.disk_kept),
+        _power_cut("power loss after termination"),
     ),
     Mutation(
         8,

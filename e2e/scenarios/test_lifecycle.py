@@ -31,7 +31,7 @@ def _create_and_open(bank: Network) -> None:
     awaiting = bank.wait_for_phase("AwaitingOpen")
     assert (required(awaiting, "actor"), required(awaiting)) == ("Members", "OpenService")
     assert bank.serving() == []
-    # A service that is not open yet would trust whoever joins it.
+    # A service that is not open yet would trust any node that joins it.
     assert status_code(bank.interface(), "POST", "/node/join") == 503
     assert status_code(bank.interface(), "DELETE", "/node/network/nodes/self") == 503
     assert status_code(bank.interface(), "GET", "/node/network/nodes/self") == 200

@@ -13,8 +13,8 @@ from ccf_operator.ccf.governance.state import ProposalState
 from unit.simulation import governed, scenarios
 from unit.simulation.ccf_model import Generation, Process, service_of
 from unit.simulation.history import History
+from unit.simulation.running_service import backups, primary, wait
 from unit.simulation.scenarios import commits, ends_whole, kill, names
-from unit.simulation.test_reconfigurations import backups, primary, wait
 
 with_and_without_operator_member = pytest.mark.parametrize(
     "opened", [governed.opened, scenarios.opened], ids=["operator member", "members only"]

@@ -23,7 +23,7 @@ from unit.simulation.history import HOST_DATA, History
 from unit.simulation.power_events import DISASTERS, UNSYNCED
 from unit.simulation.scenarios import chosen
 from unit.simulation.search import SEARCH
-from unit.simulation.test_standing_approval import assert_reopens
+from unit.simulation.unattended_recovery import assert_reopens
 
 _CONFIDENTIAL = {
     "platform": "AKSVirtualNodes",

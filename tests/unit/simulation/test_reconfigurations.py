@@ -14,10 +14,11 @@ from hypothesis import strategies as st
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import Verdict
-from unit.simulation.ccf_model import Process, majority_of, service_of
+from unit.simulation.ccf_model import Process, majority_of
 from unit.simulation.events import Event, event_sequence, events, happen
 from unit.simulation.history import History
 from unit.simulation.late_votes import requested_nodes
+from unit.simulation.running_service import backups, living, primary, wait
 from unit.simulation.scenarios import asked, check_whole, chosen, ends_whole, kill, opened, reconcile_until
 from unit.simulation.search import SEARCH
 
@@ -36,21 +37,6 @@ def _waiting_joiners(nodes: int) -> History:
 def waiting_joiners(nodes: int = 5) -> History:
     """Return a network that has lost as many nodes as it can. Their replacements wait for the members' vote."""
     return copy.deepcopy(_waiting_joiners(nodes))
-
-
-def primary(history: History) -> Process:
-    leader = history.leader()
-    assert leader is not None
-    return leader
-
-
-def living(history: History) -> list[Process]:
-    key = history.status.service.public_key
-    return [p for p in history.ccf.processes.values() if p.alive and service_of(p.log) in (key, None)]
-
-
-def backups(history: History) -> list[Process]:
-    return [p for p in living(history) if p.log and not p.leads]
 
 
 def joiners(history: History) -> list[Process]:
@@ -75,13 +61,6 @@ def commit_unnoticed(history: History, unaware: Iterable[Process]) -> None:
     for process, commit in before:
         process.commit = commit
     kill(history, leader.pod)
-
-
-def wait(history: History, rounds: int = 6) -> None:
-    """Let the operator work without any other event."""
-    for _ in range(rounds):
-        history.reconcile()
-        history.pass_time(20)
 
 
 def recovers_unaided(history: History) -> None:

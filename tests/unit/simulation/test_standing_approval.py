@@ -6,17 +6,17 @@ from datetime import timedelta
 
 import pytest
 
-from ccf_operator.api.attempt_status import AttemptPhase, StandingCase
+from ccf_operator.api.attempt_status import StandingCase
 from ccf_operator.api.decision import Action
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import WriteCheck, WriteCheckResult
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.steady_state import steady_network
 from unit.simulation.history import History
-from unit.simulation.scenarios import check_whole, chosen, opened, reconcile_until
+from unit.simulation.scenarios import chosen, opened
+from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
 
 ALL_VERIFIED = {"allVolumesVerified": True}
 OUT_OF_SERVICE = {"outOfService": {"rpo": "5m"}}
@@ -54,30 +54,11 @@ def destroy(history: History, *hosts: str, tainted_after: float = 60) -> None:
         history.cluster.give_up(host, deleted=False, lingers=False)
 
 
-def wait_for_choice(history: History) -> None:
-    """Reconcile until the attempt has a winner or asks for approval."""
-    reconcile_until(history, lambda: chosen(history) or history.status.reason == Reason.APPROVAL_REQUIRED, passes=200)
-
-
 def assert_refused(history: History, why: str) -> None:
     wait_for_choice(history)
     assert not chosen(history)
     assert "The standing approval does not apply." in history.status.message
     assert why in history.status.message
-
-
-def assert_reopens(history: History, case: StandingCase | None) -> None:
-    """Check that only the members have to act. Failed hosts stay down."""
-    wait_for_choice(history)
-    assert chosen(history), history.status.message
-    reconcile_until(history, lambda: history.status.attempt.phase is AttemptPhase.AWAITING_MEMBERS, passes=200)
-    history.accept()
-    history.submit_shares()
-    history.settle()
-    approval = history.status.history[0].approval
-    assert (approval.standing if approval is not None else None) is case
-    assert history.decisions == []
-    check_whole(history)
 
 
 def let_survivor_lag(history: History) -> None:

@@ -268,7 +268,9 @@ async def test_rot_that_a_backup_finds_is_a_condition_of_the_network(world: Worl
 @pytest.mark.extended
 async def test_a_recovery_goes_on_where_the_cluster_knows_no_volume_snapshots(world: World) -> None:
     await world.operator()
-    await world.open(1, recovery={"snapshotBefore": {"deadline": "1h"}})
+    await world.open(
+        1, recovery={"snapshotBefore": {"deadline": "1h"}, "standingApproval": {"allVolumesVerified": True}}
+    )
     world.kubelet.kill(*world.majority())
     await world.members_asked()
     [candidate] = world.watch.attempt["candidates"]

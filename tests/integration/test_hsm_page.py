@@ -86,7 +86,7 @@ async def test_the_page(
 
     async with living(control_plane, namespace, tmp_path, [alice, bob]) as world:
         await world.operator()
-        await world.create(1, recoveryThreshold=1)
+        await world.create(1, recoveryThreshold=1, recovery={"standingApproval": {"allVolumesVerified": True}})
         await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
         await workstation.bob("kubectl ccf ack bank")
         acknowledge, again, opening = page.section("Open a new network")

@@ -103,7 +103,7 @@ async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: Worl
 async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(world: World) -> None:
     """Its winner refuses whoever starts before that, so they are sent what came before."""
     await world.operator()
-    await world.open(nodes=1, snapshots=EVERY_10)
+    await world.open(nodes=1, snapshots=EVERY_10, recovery={"standingApproval": {"allVolumesVerified": True}})
     for _ in range(12):
         await world.write()
     await world.at_rest()

@@ -359,7 +359,7 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.REPLIES_BEFORE_WRITES: Row(
         since("7.0.15"),
         "Replies to clients do not wait for earlier ledger writes. A single node can therefore report a commit that "
-        "it has not written, and its recovery requires approval. Networks of two or more nodes are not affected.",
+        "it has not written, so its recovery after a crash requires approval. Larger networks are not affected.",
         "#8117",
         Evidence.INFERRED,
     ),

@@ -22,6 +22,7 @@ from ccf_operator.domain.effects import AnnotateClaim
 from ccf_operator.domain.nodes.durability import may_be_in_page_cache
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
+from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
@@ -81,7 +82,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         first_service_key=service.first_public_key,
         recovery_count=service.recovery_count,
         node_id=writer.node_id if writer is not None else known.node_id if known is not None else None,
-        disk_kept=_disk_kept(writer) if writer is not None else known is not None and known.disk_kept,
+        disk_kept=_disk_kept(status, writer) if writer is not None else known is not None and known.disk_kept,
         cached_on=_cached_on(writer) if writer is not None else known.cached_on if known is not None else None,
         write_risk=_write_risk(writer) if writer is not None else known.write_risk if known is not None else None,
         configuration=current if current is not None and current.service == service.public_key else None,
@@ -97,8 +98,8 @@ def _write_risk(record: NodeRecord) -> WriteRisk | None:
     return WriteRisk.WRITES_MISSING if lacks_ledger(record) else None
 
 
-def _disk_kept(record: NodeRecord) -> bool:
-    ended = None if lacks_ledger(record) else record.ended
+def _disk_kept(status: NetworkStatus, record: NodeRecord) -> bool:
+    ended = None if lacks_ledger(record) or may_commit_before_writing(status, record.node_id or "") else record.ended
     is_reported = ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED
     return ended is not None and is_reported and (ended.disk_kept or bool(ended.durable))
 

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, Candidate, CandidateResult
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import RecoveryMode, StandingApproval
+from ccf_operator.api.spec import Recovery, RecoveryMode, StandingApproval
 from ccf_operator.domain.backup_text import describe_backups
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
@@ -27,7 +27,7 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
     assess_data_loss,
     assess_ledgers,
     committed_beside,
-    doubt_despite_trusted_disks,
+    why_writes_may_be_lost,
 )
 from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval
@@ -165,7 +165,8 @@ def _newer_volumes(context: ReadOnlyContext) -> list[str]:
 
 def _advice_for_next_time(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> list[str]:
     """Return the settings with which a recovery like this one needs no administrator."""
-    if_synchronous = assess_ledgers(context.attempt, lambda node: doubt_despite_trusted_disks(context.status, node))
+    trusting = Recovery(trust_machine_disks=True)  # It waives the same doubts as synchronous writes do.
+    if_synchronous = assess_ledgers(context.attempt, lambda it: why_writes_may_be_lost(context.status, trusting, it))
     if context.status.adopted is None and not if_synchronous.loss_possible:
         return ["To rule out such a loss in later recoveries, set spec.storage.durability to Synchronous."]
     verdict = judge_standing_approval(context, StandingApproval(all_volumes_verified=True), best, assessment)

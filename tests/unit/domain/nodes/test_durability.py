@@ -134,6 +134,14 @@ def test_a_single_node_of_a_recent_version_may_lack_reported_commits(version, me
     assert why_writes_may_be_lost(status, Recovery(trust_machine_disks=True), given.node_id("a")) is doubt
 
 
+@pytest.mark.parametrize(("exit_code", "is_intact"), [(0, True), (137, False)])
+def test_a_single_node_that_exited_normally_has_written_everything(exit_code, is_intact):
+    node = given.record("a", ended=given.end().model_copy(update={"exit_code": exit_code}), ccf_version="7.0.24")
+    status = given.status(node, configuration=given.configuration("a"))
+    assert (why_writes_may_be_lost(status, Recovery(), node.node_id) is None) == is_intact
+    assert annotation_of(given.context(status), status.volumes[0]).disk_kept == is_intact
+
+
 def failed(mode):
     return NodeDurability(mode=mode, state="Failed", message="The cause.")
 

@@ -218,8 +218,12 @@ def may_commit_before_writing(status: NetworkStatus, node_id: str) -> bool:
     """Return whether a node may have reported a commit that it never wrote, because it needed no other node.
 
     CCF writes in order. If the node's ledger ends with a larger configuration, all such commits were written before it.
+    CCF also finishes its writes before it exits normally.
     """
-    attempt, known = status.attempt, status.configuration
+    attempt, known, record = status.attempt, status.configuration, status.by_node_id(node_id)
+    has_exited = record is not None and record.ended is not None and record.ended.exit_code == 0
+    if has_exited or (status.adopted is not None and node_id in status.adopted.disks_kept):
+        return False
     if attempt is None:
         is_alone = known is not None and [node_id] in (known.nodes, *known.pending)
     else:
@@ -228,7 +232,7 @@ def may_commit_before_writing(status: NetworkStatus, node_id: str) -> bool:
         is_alone = not has_grown and any(nodes == {node_id} for _, nodes in configurations_to_cover(attempt))
     if not is_alone:
         return False
-    record, written = status.by_node_id(node_id), status.service.versions
+    written = status.service.versions
     reported = record.ccf_version or record.image_version if record is not None else None
     version = version_or_none(reported or (written.newest if written is not None else None))
     return version is None or supports(version, Capability.REPLIES_BEFORE_WRITES)

@@ -68,7 +68,7 @@ groups:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} holds a damaged ledger.
           runbook_url: docs/runbooks/ledger-damaged.md
       - alert: CCFLedgerNotSynced
-        expr: ccf_network_durability{reason=~"SyncFailing|Unsupported"} == 1
+        expr: ccf_network_durability{reason="SyncFailing"} == 1 or ccf_network_durability{reason="Unsupported"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:

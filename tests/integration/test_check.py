@@ -137,5 +137,12 @@ def test_missing_permissions_skip_checks(control_plane, namespace, members, pers
         command, input=manifest, env=personal_environment, capture_output=True, text=True, check=False
     )
     judged = {check for check, result in results(done).items() if result != "skipped"}
-    assert judged == {"crds.installed", "crds.plugin", "storage.access-mode", "members.files", "members.shares"}
+    assert judged == {
+        "crds.installed",
+        "crds.plugin",
+        "storage.access-mode",
+        "storage.durability",
+        "members.files",
+        "members.shares",
+    }
     assert done.returncode == Exit.DONE

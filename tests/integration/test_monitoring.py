@@ -51,6 +51,8 @@ CAUSES = {
     ),
     "CCFVolumeFilling": (f'ccf_network_condition{{{BANK},condition="VolumeFilling",status="true"}}', "0x9 1x89 0x30"),
     "CCFLedgerDamaged": (f'ccf_network_condition{{{BANK},condition="LedgersIntact",status="false"}}', "0x9 1x89 0x30"),
+    "CCFLedgerNotSynced": (f'ccf_network_durability{{{BANK},reason="SyncFailing"}}', "0x9 1x89 0x30"),
+    "CCFDiskSlow": (f'ccf_network_durability{{{BANK},reason="SlowDisk"}}', "0x9 1x89 0x30"),
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """For the alerts that no recovery brings: a series, and its values by the minute; amiss from the 10th to the 100th."""

@@ -19,6 +19,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.placement.outlook import is_required, placement_outlook
 from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.durability_summary import DurabilityReason
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 
 METRICS: Mapping[str, str] = {
@@ -35,7 +36,7 @@ METRICS: Mapping[str, str] = {
     "ccf_network_tolerated_volume_losses": "Number of additional Kubernetes nodes that can be lost with their volumes "
     "before a recovery requires approval. A negative value means that a recovery would already require approval. "
     "Absent with spec.confidential, where data loss can never be ruled out",
-    "ccf_network_durability": "Reason of the Durable condition, in the label reason. The value is 1",
+    "ccf_network_durability": "Reasons of the Durable condition. The sample for the current reason is 1",
     "ccf_volume_sync_age_seconds": "Age of the last successful periodic sync of a node's ledger at the last reconcile. "
     "An age above 10 seconds causes a reconcile",
     "ccf_network_survives_loss": "Whether a quorum remains after the loss of any one failure domain. The label domain "
@@ -81,7 +82,9 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
                 "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
             )
         if condition.type == ConditionType.DURABLE:
-            yield _state("ccf_network_durability", 1, reason=condition.reason)
+            yield from (
+                _state("ccf_network_durability", condition.reason == it, reason=it.value) for it in DurabilityReason
+            )
     for record in status.live_nodes():
         if (sync := context.observation.syncs.get(record.name)) is not None:
             yield Sample("ccf_volume_sync_age_seconds", sync.age, {"persistentvolumeclaim": record.volume})

@@ -38,10 +38,11 @@ def run(
     return done.stdout
 
 
-def attempt(command: Sequence[str | Path]) -> bool:
+def attempt(command: Sequence[str | Path], *, stdin: str | None = None) -> bool:
     """Whether a command could be run and succeeded. For what may fail without harm."""
     try:
-        return subprocess.run([str(word) for word in command], check=False, capture_output=True).returncode == 0
+        words, data = [str(word) for word in command], None if stdin is None else stdin.encode()
+        return subprocess.run(words, input=data, check=False, capture_output=True).returncode == 0
     except FileNotFoundError:
         return False
 

@@ -106,6 +106,8 @@ def _end_processes(machine: Machine) -> None:
     daemons = (kubelet(machine), containerd(machine))
     cgroups.kill_all(machine.cgroup, first=tuple(pid for daemon in daemons if (pid := daemon.pid) is not None))
     cgroups.remove(machine.cgroup)
+    if network.exists():
+        network.unplug_pods(machine)
     # What lies in memory on a real machine, and the leases of addresses that nobody holds any more.
     for transient in ("containerd-state", "cni-leases", "containerd.sock", "containerd.sock.ttrpc"):
         path = machine.directory / transient

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import socket
 from collections.abc import Iterable
@@ -135,6 +136,17 @@ def lose(machines: Iterable[Machine]) -> None:
     """Drop every packet from and to these Kubernetes nodes and their pods."""
     lost = ", ".join(f"{machine.pod_range}, {machine.address}, {machine.api_address}" for machine in machines)
     _nft(f"add element inet {_TABLE} lost {{ {lost} }}")
+
+
+def unplug_pods(machine: Machine) -> None:
+    """Delete the links of a Kubernetes node's killed pods.
+
+    Unclosed connections keep a pod's network namespace alive for a minute. It would answer for its address, which a
+    new pod gets after the reboot, and reset that pod's connections.
+    """
+    links = json.loads(run(["ip", "-netns", NETNS, "-json", "link", "show"]))
+    commands = [f"link delete {link['ifname']}\n" for link in links if link.get("master") == machine.bridge]
+    attempt(["ip", "-netns", NETNS, "-force", "-batch", "-"], stdin="".join(commands))  # Some vanish meanwhile.
 
 
 def regain(machine: Machine) -> None:

@@ -9,12 +9,14 @@ import base64
 import hashlib
 import json
 import shlex
+from datetime import UTC, datetime
 
 import pytest
 
 from e2e.harness.consortium import Consortium, patiently
 from e2e.harness.faults import OwnCluster
 from e2e.harness.operator_member import add_operator_member
+from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import eventually
 from required_actions import required
 
@@ -91,6 +93,21 @@ def test_confidential_pods_are_created_replaced_rolled_out_and_recovered(network
 
     scheduled = {one["involvedObject"]["name"] for one in bank.kubectl.list("events") if one["reason"] == "Scheduled"}
     assert {f"{name}-stage" for name in first | replaced | last} <= scheduled
+
+
+@pytest.mark.extended
+@pytest.mark.alone  # The other scenario removes the label of the virtual nodes when it ends.
+@pytest.mark.usefixtures("virtual_nodes")
+def test_standing_approval_reopens_the_service_after_confidential_pods_crash(network, measured):
+    bank = network(spec=SPEC | {"recovery": {"standingApproval": {"allVolumesVerified": True}}})
+    _set_policy(bank, FIRST_POLICY)
+    with running_agents(bank.busy()):
+        bank.kill(*bank.trusted())
+        crashed = datetime.now(UTC)
+        [attempt] = bank.wait_for_recovered(within=180)["history"]
+    measured("open after the crash", bank.open_after(crashed))
+    assert attempt["approval"]["standing"] == "AllVolumesVerified"
+    bank.check_nothing_is_missing()
 
 
 def _digest(policy):

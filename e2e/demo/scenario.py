@@ -22,6 +22,7 @@ from e2e.demo.status_watch import Follower, Stuck
 from e2e.demo.timeline import CREATION, RECOVERY, Who
 from e2e.harness.client import Written
 from e2e.harness.consortium import NodeInterface, patiently
+from e2e.harness.faults import OwnCluster
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
 
@@ -46,8 +47,12 @@ class Scenario:
         self._open_network()
         self._start_agents()
         self._write_entries()
-        self._stop_one_node()
-        self._lose_quorum()
+        if isinstance(self._network.setting.faults, OwnCluster):
+            self._cut_power()
+        else:
+            self._stop_one_node()
+            self._stop_second_node()
+        self._watch_operator()
         self._watch_agents()
         self._verify_entries()
         self._show_timings()
@@ -94,6 +99,28 @@ class Scenario:
         self._screen.chapter("Write entries as a client")
         self._write(self._network.interface(), 3)
 
+    def _cut_power(self) -> None:
+        faults = self._network.setting.faults
+        self._write_last_entries(self._network.interface())
+        self._screen.chapter("Cut the power of all Kubernetes nodes")
+        self._screen.say(
+            "demo", "The network has spec.storage.durability: Synchronous, so committed entries are on the disks."
+        )
+        self._mark("killed")
+        try:
+            faults.power_off("all")
+            self._screen.say(
+                "fault",
+                "The power is off. The CCF nodes, the operator and the agents are gone, and so is every write to a "
+                "ledger's volume that was only in the page cache.",
+                Tone.BAD,
+            )
+        finally:
+            with self._screen.waiting("Waiting for the Kubernetes nodes to boot"):
+                faults.power_on("all")
+        self._mark("booted")
+        self._screen.say("fault", "The power is back, and the Kubernetes nodes are ready.")
+
     def _stop_one_node(self) -> None:
         self._screen.chapter("Stop one node: the service stays available")
         primary = self._network.primary()
@@ -102,15 +129,20 @@ class Scenario:
         self._follower.until(
             "Waiting for the operator to detect the failure", _in_phase(Phase.DEGRADED), within=NOTICE_WITHIN
         )
-        kept = self._write(self._network.interface(primary), 3)
+        self._write_last_entries(self._network.interface(primary))
+
+    def _write_last_entries(self, interface: NodeInterface) -> None:
+        kept = self._write(interface, 3)
         self._screen.say("client", f"Transaction {kept.tx_id} is committed, so it must survive the recovery.")
         for member, seen in self._wait_for_witnesses("Waiting for the agents to record it", kept).items():
             self._screen.say(member, f"The agent recorded TxID {seen.tx_id}, and refuses any ledger that lacks it.")
 
-    def _lose_quorum(self) -> None:
+    def _stop_second_node(self) -> None:
         self._screen.chapter("Stop a second node: the service loses quorum")
         self._kill(self._network.primary())
         self._mark("killed")
+
+    def _watch_operator(self) -> None:
         self._follower.until("Waiting for proof that quorum is lost", lambda s: s.attempt, within=NOTICE_WITHIN)
         chosen = self._follower.until(
             "Waiting for the candidates to recover their ledgers",

@@ -32,7 +32,7 @@ STEP = 57
 
 _TONES = {Tone.PLAIN: "", Tone.GOOD: "color(28)", Tone.BAD: "bold red", Tone.ASK: "color(166)"}
 _SPEAKERS = {"operator": "cyan", "client": "green", "fault": "bold red", "kubectl": "blue"}
-_BARS = {Who.OPERATOR: "cyan", Who.MEMBERS: "magenta", Who.AGENTS: "magenta", Who.CLIENT: "green"}
+_BARS = {Who.CLUSTER: "red", Who.OPERATOR: "cyan", Who.MEMBERS: "magenta", Who.AGENTS: "magenta", Who.CLIENT: "green"}
 
 
 class Wait(Protocol):

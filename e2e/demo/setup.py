@@ -159,7 +159,11 @@ class Demo:
         self._suggest_inspection(setting.kubectl, operator)
         clean(setting.kubectl, self._screen)
         setting.kubectl.run("create", "namespace", NAMESPACE)
-        return AgentPods(Network(setting), environment.helm, environment.operator_image), operator
+        storage = {"storageClassName": setting.faults.ext4_volumes(), "durability": "Synchronous"}
+        setting.faults.recycle_volumes()
+        return AgentPods(
+            Network(setting, spec={"storage": storage}), environment.helm, environment.operator_image
+        ), operator
 
     def _prepare_existing(self) -> tuple[AgentPods, existing_cluster.OperatorName]:
         target = select_target(os.environ, NAMESPACE)

@@ -17,6 +17,7 @@ from ccf_operator.api.attempt_status import Timeline
 class Who(StrEnum):
     """The actor that performs a step."""
 
+    CLUSTER = "cluster"
     OPERATOR = "operator"
     MEMBERS = "members"
     AGENTS = "agents"
@@ -55,7 +56,8 @@ CREATION = (
 """The steps from `kubectl apply` until every node is ready."""
 
 RECOVERY = (
-    Link("prove quorum loss", Who.OPERATOR, "proven", ("killed",)),
+    Link("boot Kubernetes nodes", Who.CLUSTER, "booted", ("killed",)),
+    Link("prove quorum loss", Who.OPERATOR, "proven", ("killed", "booted")),
     Link("fence volumes", Who.OPERATOR, "fenced", ("proven",)),
     Link("recover ledgers", Who.OPERATOR, "recovered", ("fenced",)),
     Link("choose the winner", Who.OPERATOR, "chosen", ("recovered",)),

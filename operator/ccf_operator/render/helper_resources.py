@@ -87,8 +87,8 @@ def shared_with_sidecar(
 ) -> tuple[dict[str, dict[str, int | str]], dict[str, dict[str, str]]]:
     """Divide the resources of a node between its CCF container and a sidecar, and return both parts in that order.
 
-    The sidecar gets a request or a limit only if the node has one. It gets at most half of it, unless a LimitRange
-    requires more. The API server then rejects the pod.
+    The sidecar gets a request or a limit only if the node has one. It gets at most half of it, or the minimum of a
+    LimitRange. If the rest would violate a LimitRange, CCF keeps the whole amount, and the pod's total grows.
     """
     items, constrained = _constraints(limit_ranges, "Container")
     remaining: dict[str, _Amounts] = {}
@@ -97,16 +97,25 @@ def shared_with_sidecar(
     for name, wanted in _SIDECAR.items():
         bounds = _bounds(items, name)
         node = _with_defaults(_amounts(nodes, name), bounds.default)
-        totals = node.request, node.limit
-        shares = [total and max(min(wanted, total // 2), bounds.minimum) for total in totals]
-        sidecar[name] = _Amounts(*shares)
-        remaining[name] = _Amounts(
-            *(it and max(0, it - (share or 0)) for it, share in zip(totals, shares, strict=True))
-        )
+        share = sidecar[name] = _Amounts(*(_share(it, wanted, bounds) for it in (node.request, node.limit)))
+        rest = _Amounts(_minus(node.request, share.request), _minus(node.limit, share.limit))
+        remaining[name] = rest if _satisfies(rest, bounds) else node
     reduced = _as_resources(remaining)
-    return {kind: {**nodes.get(kind, {}), **reduced.get(kind, {})} for kind in {**nodes, **reduced}}, _as_resources(
-        sidecar
-    )
+    ccf = {kind: {**nodes.get(kind, {}), **reduced.get(kind, {})} for kind in {**nodes, **reduced}}
+    return ccf, _as_resources(sidecar)
+
+
+def _share(total: int | None, wanted: int, bounds: _Bounds) -> int | None:
+    return total and max(min(wanted, total // 2), bounds.minimum)
+
+
+def _minus(total: int | None, share: int | None) -> int | None:
+    return total and total - (share or 0)
+
+
+def _satisfies(amounts: _Amounts, bounds: _Bounds) -> bool:
+    request = amounts.request or 0
+    return request >= bounds.minimum and (bounds.ratio is None or (amounts.limit or 0) <= request * bounds.ratio)
 
 
 def _constraints(limit_ranges: LimitRanges, *types: str) -> tuple[list[Mapping[str, Any]], set[str]]:

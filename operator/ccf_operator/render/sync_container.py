@@ -1,7 +1,7 @@
 """Adds the sidecar container that syncs the ledger to a node's pod, for `spec.storage.durability: Periodic`.
 
 The sidecar's resources are taken from those of the CCF container. The pod therefore has the same total and the same QoS
-class as without the sidecar, and fits the same quotas and Kubernetes nodes.
+class as without the sidecar, and fits the same quotas and Kubernetes nodes. Only a LimitRange can prevent that.
 """
 
 from __future__ import annotations

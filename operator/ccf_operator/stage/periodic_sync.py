@@ -54,6 +54,8 @@ class LedgerSyncer:
                 with suppress(FileNotFoundError):  # CCF renamed the file. The next listing has its new name.
                     self._sync_if_changed(name)
         except OSError as error:
+            if error.strerror != self.error:
+                print(f"The sync of {self.directory} failed: {error.strerror}.", file=sys.stderr)
             self.error = error.strerror
             # Linux reports a failed writeback once, and then discards the pages. A later success proves nothing.
             self._has_lost_writes |= error.errno == errno.EIO
@@ -97,8 +99,6 @@ def main(directory: str, address: str) -> int:
             if signal.sigtimedwait({signal.SIGTERM}, max(0.0, due - time.monotonic())) is not None:
                 break
         syncer.sync(final=True)
-    if syncer.error is not None:
-        print(f"The last sync of {directory} failed: {syncer.error}.", file=sys.stderr)
     return int(syncer.error is not None)
 
 

@@ -78,6 +78,15 @@ def test_the_sidecar_does_not_change_the_total_of_the_pod(node, limit_ranges, cc
     assert shared_with_sidecar(node, limit_ranges) == (ccf, sidecar)
 
 
+@pytest.mark.parametrize(
+    ("limits", "share"), [({"min": {"cpu": "100m"}}, "100m"), ({"maxLimitRequestRatio": {"cpu": "5"}}, "50m")]
+)
+def test_ccf_keeps_its_resources_if_less_would_violate_a_limit_range(limits, share):
+    node = {"requests": {"cpu": "100m"}, "limits": {"cpu": "500m"}}
+    sidecar = {"requests": {"cpu": share}, "limits": {"cpu": share}}
+    assert shared_with_sidecar(node, limit_range(**limits)) == (node, sidecar)
+
+
 @pytest.mark.component
 @pytest.mark.parametrize(("stop", "exit_code"), [(signal.SIGTERM, 7), (signal.SIGHUP, 8), (None, 137)])
 def test_the_confidential_shell_passes_on_signals_and_syncs_after_ccf_exits(tmp_path, stop, exit_code):

@@ -287,7 +287,7 @@ class Checklist:
         return [files, members.judge_shares(people, threshold)]
 
     async def _recovery(self, spec: CCFNetworkSpec) -> list[Finding]:
-        findings = recovery.judge_mode(spec.recovery.mode)
+        findings = recovery.judge_mode(spec.recovery)
         if (wanted := spec.recovery.snapshot_before) is not None:
             classes = await self.cluster.items(f"volumesnapshotclasses.{labels.VOLUME_SNAPSHOT_GROUP}", "")
             findings.append(recovery.judge_snapshots(wanted, classes))

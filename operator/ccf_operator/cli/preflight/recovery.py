@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ccf_operator.api.spec import RecoveryMode, SnapshotBefore, SnapshotPolicy
+from ccf_operator.api.spec import Recovery, RecoveryMode, SnapshotBefore, SnapshotPolicy
 from ccf_operator.cli.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 
@@ -13,9 +13,12 @@ MODE, SNAPSHOTS = "recovery.mode", "recovery.snapshots"
 _DEFAULT_MARK = "snapshot.storage.kubernetes.io/is-default-class"
 
 
-def judge_mode(mode: RecoveryMode) -> list[Finding]:
-    """Return a warning if recovery is disabled. It is not a failure, because the user has chosen it."""
-    if mode is not RecoveryMode.DISABLED:
+def judge_mode(recovery: Recovery) -> list[Finding]:
+    """Return a warning if the mode disables recovery or the standing approval. The user may have chosen that."""
+    if recovery.mode is RecoveryMode.MANUAL and recovery.standing_approval is not None:
+        message = "The standing approval has no effect, because the recovery mode is Manual."
+        return [Finding(MODE, Result.WARNING, message, "Set spec.recovery.mode to Automatic.")]
+    if recovery.mode is not RecoveryMode.DISABLED:
         return []
     message = "Recovery is disabled. If the quorum is lost, the operator only reports the loss."
     return [Finding(MODE, Result.WARNING, message, "Set spec.recovery.mode to Automatic or Manual.")]

@@ -99,6 +99,9 @@ def judge_durability(spec: CCFNetworkSpec, status: NetworkStatus, admitted: Obje
     for condition in status.conditions:
         if condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS:
             return Finding(check, Result.WARNING, condition.message, "See the runbook ledger-not-synced.md.")
+    if spec.durability is Durability.SYNCHRONOUS and spec.nodes == 1:
+        message = "From CCF 7.0.15, a single node can lose committed transactions even with synchronous writes."
+        return Finding(check, Result.WARNING, message, "Set spec.nodes to 3.")
     if spec.durability is Durability.SYNCHRONOUS:
         message = "Synchronous writes require ext4 or XFS. The Durable condition shows whether they are verified."
         return Finding(check, Result.PASS, message)
@@ -109,4 +112,4 @@ def judge_durability(spec: CCFNetworkSpec, status: NetworkStatus, admitted: Obje
         )
         fix = "Allow that container in your LimitRanges and admission policies, or use the durability Synchronous."
         return Finding(check, Result.WARNING, message, fix)
-    return Finding(check, Result.PASS, "The ledger is synced about every 100 ms. A power failure requires approval.")
+    return Finding(check, Result.PASS, "The ledger is synced about every 100 ms. The last commits can be lost.")

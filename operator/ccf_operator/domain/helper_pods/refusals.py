@@ -15,4 +15,4 @@ MAY_CONCERN_RESOURCES = frozenset(
 """After these refusals, a helper pod gets other resources."""
 
 MAY_CONCERN_SIDECAR = MAY_CONCERN_RESOURCES - {ObstacleReason.QUOTA_EXCEEDED}
-"""After these refusals, a node's pod is created without its `sync` container, which adds nothing to a quota."""
+"""After these refusals, a node's pod is created without its `sync` container. A full quota can be temporary."""

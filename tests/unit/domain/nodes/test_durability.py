@@ -3,6 +3,7 @@ import pytest
 from ccf_operator.api.durability import NodeDurability, SyncState
 from ccf_operator.api.node_status import Command, TerminationEvidence
 from ccf_operator.api.spec import Recovery
+from ccf_operator.cli.preflight.recovery import judge_mode
 from ccf_operator.cli.preflight.storage import judge_durability
 from ccf_operator.contract.stage_report import Outcome, Report, SyncCheck, termination_message
 from ccf_operator.domain.adoption.volume_annotations import annotation_of
@@ -190,3 +191,10 @@ def test_the_age_of_the_last_sync_is_exported():
 def test_the_check_warns_if_nothing_would_sync_the_ledger(mode, sidecar, result):
     admitted = {"spec": {"initContainers": [{"name": "stage"}, sidecar]}}
     assert judge_durability(given.spec(storage={"durability": mode}), given.status(), admitted).result == result
+
+
+def test_the_check_warns_about_settings_that_cannot_have_their_effect():
+    single = given.spec(nodes=1, storage={"durability": "Synchronous"})
+    assert judge_durability(single, given.status(), None).result == "warning"
+    manual = Recovery(mode="Manual", standing_approval={"allVolumesVerified": True})
+    assert [finding.result for finding in judge_mode(manual)] == ["warning"]

@@ -73,8 +73,8 @@ class Capability(StrEnum):
     ABANDONED_FORKS_STAY_UNCOMMITTED = "AbandonedForksStayUncommitted"
     PEERS_RECONNECT = "PeersReconnect"
     REPLICATION_RESUMES = "ReplicationResumes"
-    BACKPRESSURE_OF_SLOW_DISKS = "BackpressureOfSlowDisks"
     REPLIES_BEFORE_WRITES = "RepliesBeforeWrites"
+    BACKPRESSURE_OF_SLOW_DISKS = "BackpressureOfSlowDisks"
 
     COSE_ONLY_LEDGERS = "COSEOnlyLedgers"
     EQUAL_CHUNKS = "EqualChunks"

@@ -20,7 +20,7 @@ from e2e.harness.network import Network
 MODES = ("None", "Periodic", "Synchronous")
 ENTRY = 500
 """Bytes of one entry."""
-ROUNDS = 6
+ROUNDS = 5
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:

@@ -28,7 +28,7 @@ class IdentityHistory:
     given_up: bool = False
 
     async def fetch(self, ledger: LedgerDirectory, service: Service, how: IdentityHistoryFetch) -> None:
-        """Follow the chain of services back to the first one. Give up after the configured number of attempts."""
+        """Follow the chain of services back to the first one. Stop after the configured number of attempts."""
         earliest: Service | None = service
         for _ in range(how.max_attempts):
             try:
@@ -41,7 +41,7 @@ class IdentityHistory:
         self.given_up = True
 
     def lacks(self, ledger: LedgerDirectory, service: Service, seqno: int) -> bool:
-        """Return whether the node has given up on finding the service that signed `seqno`. Raises LedgerError."""
+        """Return whether the node has stopped looking for the service that signed `seqno`. Raises LedgerError."""
         previous = _before(ledger, service) if self.given_up else None
         return previous is not None and seqno < TxID.parse(previous["current_service_create_txid"]).seqno
 

@@ -1,4 +1,4 @@
-"""This script generates the reference page of input limits from `ccf_operator.model.limits`.
+"""This script generates the reference page of input limits from `ccf_operator.inputs.limits`.
 
 Run: python -m hack.limits_page docs/reference/limits.md
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import sys
 
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 from hack.written_page import write_page
 
 _INTRODUCTION = """\

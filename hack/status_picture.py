@@ -15,8 +15,8 @@ from rich.terminal_theme import DEFAULT_TERMINAL_THEME
 from rich.text import Text
 
 from ccf_operator.ccf.versions.releases import NEWEST
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.screen import screen
 from hack.written_page import write_page
 from unit.cli.phases import observe  # type: ignore[import-not-found]
 from unit.domain.world import World  # type: ignore[import-not-found]

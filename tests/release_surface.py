@@ -22,7 +22,7 @@ import typer.main
 import yaml
 
 from ccf_operator.cli import app as plugin
-from ccf_operator.cli.kubectl import Kubectl
+from ccf_operator.cli.cluster.kubectl import Kubectl
 
 _PRESERVE = "x-kubernetes-preserve-unknown-fields"
 

@@ -7,7 +7,7 @@ from functools import cache
 
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from ccf_operator.model.user_keys import private_key_pem
+from ccf_operator.inputs.user_keys import private_key_pem
 
 EMAIL = "backup@project.example"
 

@@ -9,7 +9,7 @@ import resource
 import sys
 
 from ccf_operator.controller.settings import BadSettings, load
-from ccf_operator.model import logs, tracing
+from ccf_operator.runtime import logs, tracing
 
 TLS_BUFFER_BYTES = 16 * 1024
 """The buffer size of each TLS connection. Python's default of 256 KiB suits bulk data, but an idle node sends only a

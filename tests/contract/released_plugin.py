@@ -12,7 +12,8 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.cli import app, network
+from ccf_operator.cli import app
+from ccf_operator.cli.cluster import network
 
 
 def _problem_reading(status: dict[str, Any]) -> str | None:

@@ -18,6 +18,7 @@ import pytest
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Answer, GovernanceError, Refusal
 from ccf_operator.ccf.ledger.receipts import proven_transaction
+from ccf_operator.inputs import limits
 from ccf_operator.member import reading, receipts
 from ccf_operator.member.checks import check_recovered
 from ccf_operator.member.connection import Connection, connect
@@ -25,7 +26,6 @@ from ccf_operator.member.errors import Incomplete, Lagging, RolledBack, Unreacha
 from ccf_operator.member.reading import is_answering, read_view, witness
 from ccf_operator.member.records import Witnessed
 from ccf_operator.member.witness_file import from_document, to_document
-from ccf_operator.model import limits
 from ccf_operator.model.txid import TxID
 from contract.proxies import load_balancer, self_signed, serve
 from contract.real_nodes import EXECUTABLE, RealSandbox

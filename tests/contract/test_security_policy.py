@@ -21,9 +21,9 @@ from ccf_operator.api.node_status import Backfill, Command
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from ccf_operator.domain.observation import PolicyInputs
+from ccf_operator.inputs.security_policy import host_data_of
 from ccf_operator.model import names
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.model.security_policy import host_data_of
 from ccf_operator.render.node_spec import Platform
 from ccf_operator.render.pod import pod
 from contract.virtual_nodes import execute, generate, lifetime, send_signal

@@ -34,7 +34,7 @@ from ccf_operator.ccf.ledger.snapshots import SnapshotFile, is_signed_by_service
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.ccf.node_client import read_answer
 from ccf_operator.ccf.response_parsing import Unreadable
-from ccf_operator.model.limits import NODE_ANSWER
+from ccf_operator.inputs.limits import NODE_ANSWER
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.node_files import BRIEF, FileUnavailable, NodeFiles
 from simulator.merkle import SignMode

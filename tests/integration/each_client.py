@@ -24,7 +24,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.controller.watches.kopf_handlers import login_handler
 from ccf_operator.kube.gateway import Gateway
-from ccf_operator.model import tracing
+from ccf_operator.runtime import tracing
 
 
 async def gateway(url, authority):

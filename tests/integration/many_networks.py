@@ -40,7 +40,7 @@ from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from ccf_operator.domain.requeue import JUST_STARTED, STEADY
 from ccf_operator.kube.api_requests import resource_path
 from ccf_operator.model import labels, names
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane, running
 from integration.manifests import minimal
 from integration.operator_process import OperatorProcess, operator

@@ -28,8 +28,8 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, names
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.render.node_spec import Platform
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import until

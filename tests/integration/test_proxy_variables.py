@@ -7,7 +7,7 @@ import subprocess
 
 import yaml
 
-from ccf_operator.model.proxies import proxy_for
+from ccf_operator.runtime.proxies import proxy_for
 from go_programs import built
 from image_python import REPOSITORY
 

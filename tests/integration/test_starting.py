@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
 

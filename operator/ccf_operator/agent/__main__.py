@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 
 from ccf_operator.agent.options import parser
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 
 
 def execute(arguments: Sequence[str]) -> int:

@@ -12,9 +12,9 @@ from ccf_operator.agent.observation import Observation
 from ccf_operator.attestation.evidence import Evidence, QuoteFormat
 from ccf_operator.attestation.report import BadEvidence, parse_report
 from ccf_operator.ccf.governance.state import ProposalState
+from ccf_operator.inputs import limits
 from ccf_operator.member.agent_state import State
 from ccf_operator.member.records import Governance, ServiceView, Summary, Witnessed
-from ccf_operator.model import limits
 from ccf_operator.model.text import printable_line
 
 # The service is not trusted, so it must not be able to fill the disk with a few entries.

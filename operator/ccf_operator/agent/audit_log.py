@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.agent.durable_files import append_line
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 
 _SEARCHED_BYTES = 4 * limits.MIB
 

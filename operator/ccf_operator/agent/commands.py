@@ -22,10 +22,10 @@ from ccf_operator.agent.loop import Agent
 from ccf_operator.agent.state_directory import Request, StateDirectory
 from ccf_operator.agent.status import describe_status
 from ccf_operator.ccf.states import ServiceState
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import Stage, State, Stored, initial_state
 from ccf_operator.member.records import Identity
-from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.runtime.cancellation import cancel_and_wait
 
 _LOCK_WAIT = 1.0
 """A command that changes the state holds the lock for a moment, and so does an agent that is exiting."""

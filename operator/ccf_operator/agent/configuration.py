@@ -13,10 +13,10 @@ from ccf_operator.agent.external_command import KeyFailure, parse_command
 from ccf_operator.agent.keys import Keys, Operation, file_decrypter, file_signer
 from ccf_operator.agent.policy_file import parse_agent_policy
 from ccf_operator.agent.settings import Mode, Settings
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput, too_large
 from ccf_operator.member.connection import parse_url
 from ccf_operator.member.credentials import read_certificate
-from ccf_operator.model import limits
-from ccf_operator.model.user_text import BadInput, too_large
 
 
 @dataclass(frozen=True)

@@ -14,8 +14,8 @@ import signal
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from ccf_operator.model import limits
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput
 
 
 class KeyFailure(Exception):

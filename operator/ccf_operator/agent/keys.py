@@ -17,10 +17,10 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from ccf_operator.agent.external_command import KeyFailure
 from ccf_operator.ccf.governance import cose, messages
+from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member import credentials
 from ccf_operator.member.credentials import SHARE_SIZE, Certificate
-from ccf_operator.model import user_keys
-from ccf_operator.model.user_text import BadInput
 
 Operation = Callable[[bytes], Awaitable[bytes]]
 """Signs or decrypts bytes, and returns the result in any form that `credentials.decode_binary` accepts."""

@@ -1,6 +1,6 @@
 """Writes the agent's log to standard error, with one JSON object on each line.
 
-The keys are those of the operator's log. `model.logs` is not used, because members do not install its libraries.
+The keys are those of the operator's log. `runtime.logs` is not used, because members do not install its libraries.
 """
 
 from __future__ import annotations

@@ -26,11 +26,11 @@ from ccf_operator.agent.settings import Settings
 from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, Refusal
 from ccf_operator.ccf.governance.messages import MessageType
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored
 from ccf_operator.member.connection import Connection
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.text import printable_line
-from ccf_operator.model.user_text import BadInput
 
 SELF_TEST_INTERVAL = 3600.0
 SELF_TEST_RETRY = 60.0

@@ -8,11 +8,11 @@ import yaml
 
 from ccf_operator.agent.settings import Mode
 from ccf_operator.attestation.policy import AGENT_KEYS, Policy, read_policy
+from ccf_operator.inputs import limits, strict_yaml
+from ccf_operator.inputs.strict_yaml import Invalid, boolean, mapping, require, text
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.connection import parse_url
-from ccf_operator.model import limits, strict_yaml
 from ccf_operator.model.durations import Duration
-from ccf_operator.model.strict_yaml import Invalid, boolean, mapping, require, text
-from ccf_operator.model.user_text import BadInput
 
 _MOST_URLS = 16
 

@@ -11,13 +11,13 @@ from ccf_operator.agent.keys import Keys
 from ccf_operator.agent.report import Problem
 from ccf_operator.agent.settings import Settings
 from ccf_operator.ccf.states import MemberStatus
+from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member import checks, reading
 from ccf_operator.member.connection import Connection
 from ccf_operator.member.errors import AccessError
 from ccf_operator.member.findings import Finding, Result
 from ccf_operator.member.records import Governance, Identity
-from ccf_operator.model import user_keys
-from ccf_operator.model.user_text import BadInput
 
 
 async def self_test(

@@ -13,8 +13,8 @@ from typing import Any
 from ccf_operator.api import backup_location, ccf_settings, confidential, exposure, pod_settings, spec
 from ccf_operator.api.backup_schedule import CRON_PATTERN
 from ccf_operator.api.references import DATA_KEY_PATTERN, OBJECT_NAME_PATTERN
+from ccf_operator.inputs.security_policy import ANNOTATION
 from ccf_operator.model.durations import DURATION_PATTERN
-from ccf_operator.model.security_policy import ANNOTATION
 
 
 @dataclass(frozen=True)

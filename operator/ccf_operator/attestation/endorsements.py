@@ -18,8 +18,8 @@ from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from ccf_operator.attestation.report import BadEvidence, Product, Report, describe_tcb
-from ccf_operator.model.user_keys import read_certificates
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_keys import read_certificates
+from ccf_operator.inputs.user_text import BadInput
 
 AMD_ROOTS: Mapping[Product, str] = MappingProxyType(
     {

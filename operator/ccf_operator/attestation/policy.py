@@ -12,8 +12,8 @@ from dataclasses import dataclass
 import yaml
 
 from ccf_operator.attestation.report import TCB_LAYOUTS, Product, Tcb
-from ccf_operator.model import limits, strict_yaml
-from ccf_operator.model.strict_yaml import Invalid, boolean, mapping, require, text
+from ccf_operator.inputs import limits, strict_yaml
+from ccf_operator.inputs.strict_yaml import Invalid, boolean, mapping, require, text
 
 _KEYS = ("hostData", "measurements", "minimumTcb", "acceptVirtual")
 AGENT_KEYS = ("mode", "oldServiceDownFor", "otherUrls", "pollInterval", "acceptMinorityThreshold", "attestation")

@@ -23,7 +23,7 @@ from ccf_operator.attestation import endorsements
 from ccf_operator.attestation.evidence import Evidence, QuoteFormat
 from ccf_operator.attestation.policy import Policy
 from ccf_operator.attestation.report import BadEvidence, Report, describe_tcb, parse_report
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 from ccf_operator.model.text import printable_line
 
 _ECDSA_P384_SHA384 = 1

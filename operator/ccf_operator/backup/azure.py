@@ -15,7 +15,7 @@ from ccf_operator.backup.azure_credentials import ACCOUNT, Credentials, read_cre
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 
 _CLOCK_TOLERANCE = timedelta(minutes=15)
 

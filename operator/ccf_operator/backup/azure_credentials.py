@@ -15,7 +15,7 @@ from urllib.parse import unquote
 
 from ccf_operator.backup import mounted_secret
 from ccf_operator.backup.mounted_secret import RECREATE, named
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 
 ACCOUNT, KEY, SAS_TOKEN = "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"
 CONNECTION_STRING = "AZURE_STORAGE_CONNECTION_STRING"

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from ccf_operator.backup import mounted_secret
 from ccf_operator.backup.http_options import is_server_url
 from ccf_operator.backup.mounted_secret import RECREATE, named, trimmed, unquoted
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 
 KEY_ID, SECRET_KEY, TOKEN = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
 

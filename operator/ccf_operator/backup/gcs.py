@@ -13,7 +13,7 @@ from obstore.store import GCSStore
 from ccf_operator.backup import http_options
 from ccf_operator.backup.gcs_credentials import read_key
 from ccf_operator.contract.backup_order import Location
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 
 _ENDPOINT = "https://storage.googleapis.com"
 

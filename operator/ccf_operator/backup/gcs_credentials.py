@@ -18,8 +18,8 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
 from ccf_operator.backup import mounted_secret
 from ccf_operator.contract.backup_order import AUTHORITIES, PROXY_PASSWORD, PROXY_USERNAME
-from ccf_operator.model.user_keys import read_private_keys
-from ccf_operator.model.user_text import BadInput, parse_json
+from ccf_operator.inputs.user_keys import read_private_keys
+from ccf_operator.inputs.user_text import BadInput, parse_json
 
 KEY_FILE = "credentials.json"
 

@@ -11,9 +11,9 @@ from urllib.parse import quote, urlsplit
 
 from ccf_operator.backup import mounted_secret
 from ccf_operator.contract.backup_order import AUTHORITIES, PROXY_PASSWORD, PROXY_USERNAME, Location
-from ccf_operator.model import proxies
-from ccf_operator.model.user_keys import read_ca_bundle
-from ccf_operator.model.user_text import BadInput, decode_text
+from ccf_operator.inputs.user_keys import read_ca_bundle
+from ccf_operator.inputs.user_text import BadInput, decode_text
+from ccf_operator.runtime import proxies
 
 _PROXY_VARIABLES = ("HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY")
 _METADATA_HOSTS = ("169.254.0.0/16", "fd00:ec2::/32", "metadata.google.internal")

@@ -23,8 +23,8 @@ from pydantic_core import from_json
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, ledger_file
+from ccf_operator.inputs.limits import LimitExceeded, check_json
 from ccf_operator.model import stored_formats
-from ccf_operator.model.limits import LimitExceeded, check_json
 from ccf_operator.model.txid import TxID
 
 _VERSION = stored_formats.BACKUP_MANIFEST.version

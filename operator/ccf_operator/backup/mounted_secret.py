@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ccf_operator.model import limits
-from ccf_operator.model.user_text import decode_text, too_large
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import decode_text, too_large
 
 RECREATE = "Create the Secret again with only the value in that key"
 

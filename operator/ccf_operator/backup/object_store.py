@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from ccf_operator.backup.manifest import BadManifest, Manifest, dump, load
 from ccf_operator.backup.store_client import PART, StoreClient, Version
 from ccf_operator.backup.store_errors import Archived, translate_errors
-from ccf_operator.model.limits import BACKUP_MANIFEST
+from ccf_operator.inputs.limits import BACKUP_MANIFEST
 from ccf_operator.stage.durable_files import write_pieces
 
 if TYPE_CHECKING:

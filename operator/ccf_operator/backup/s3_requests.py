@@ -20,8 +20,8 @@ from xml.etree import ElementTree
 
 from ccf_operator.backup.store_errors import StoreFailed, request_failed
 from ccf_operator.contract.backup_report import Failure
-from ccf_operator.model.proxies import variable
-from ccf_operator.model.tls import without_strict_profile
+from ccf_operator.runtime.proxies import variable
+from ccf_operator.runtime.tls import without_strict_profile
 
 if TYPE_CHECKING:
     import httpx

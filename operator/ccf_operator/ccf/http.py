@@ -13,7 +13,8 @@ import httptools
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.pinned_tls import PeerIdentity, handshake_only
-from ccf_operator.model import limits, names
+from ccf_operator.inputs import limits
+from ccf_operator.model import names
 from ccf_operator.model.identity import BadCertificate
 from ccf_operator.model.text import printable_line
 

@@ -12,7 +12,7 @@ import h11
 import httpcore
 import httpx
 
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 
 _LONGEST_HEAD = 100 * limits.KIB
 _READ_SIZE = 64 * limits.KIB

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Self
 
-from ccf_operator.model.limits import load_json
+from ccf_operator.inputs.limits import load_json
 from ccf_operator.model.text import printable_line
 
 LONGEST_ENDPOINT, LONGEST_CODE, LONGEST_MESSAGE = 200, 64, 200

@@ -11,8 +11,8 @@ from typing import Annotated
 import typer
 
 from ccf_operator import __version__
+from ccf_operator.cli.cluster.kubectl import KubectlFailed, cluster_failure
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import KubectlFailed, cluster_failure
 from ccf_operator.cli.lazy_commands import LazyCommand, LazyGroup
 
 PROGRAM = "kubectl-ccf"
@@ -138,7 +138,7 @@ def _with_flags_last(arguments: Sequence[str]) -> list[str]:
 
 def explain(failure: Failure) -> int:
     """Print why a command failed and what to do, and return the exit code."""
-    from ccf_operator.cli.terminal import error_console  # imports rich, which --help does not need
+    from ccf_operator.cli.display.terminal import error_console  # imports rich, which --help does not need
 
     out = error_console()
     # Soft wrapping inserts no line breaks, so a command in the text can be copied.

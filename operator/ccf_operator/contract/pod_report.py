@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ccf_operator.model.limits import POD_REPORT, load_json
+from ccf_operator.inputs.limits import POD_REPORT, load_json
 
 UNREADABLE = (ValueError, KeyError, TypeError, AttributeError, OverflowError)
 """The exceptions that parsing a malformed report can raise."""

@@ -41,9 +41,9 @@ from ccf_operator.kube.definitions import Definitions
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.watch_cache import CachedReads, WatchCache
 from ccf_operator.model import labels
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.render.network_policy import OperatorPods
 from ccf_operator.render.node_spec import Platform
+from ccf_operator.runtime.cancellation import cancel_and_wait
 
 
 @dataclass

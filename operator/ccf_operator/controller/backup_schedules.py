@@ -29,8 +29,9 @@ from ccf_operator.kube.errors import Conflict, Forbidden, KubeError, NotFound, U
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
-from ccf_operator.model import labels, logs
+from ccf_operator.model import labels
 from ccf_operator.render.scheduled_backup import scheduled_backup
+from ccf_operator.runtime import logs
 
 SHORTEST_WAIT = 1.0
 """The shortest interval between two reconciles of an unchanged schedule, in seconds."""

@@ -46,9 +46,10 @@ from ccf_operator.kube.errors import Conflict, KubeError, NotFound, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, pod_view, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
-from ccf_operator.model import labels, logs, names
+from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, finder_pod, verifier_pod
+from ccf_operator.runtime import logs
 
 EVERY_SECONDS = 2.0
 """Seconds between two reconciles of a backup that is being copied or verified."""

@@ -10,10 +10,11 @@ from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.refusal_reasons import reason_of
-from ccf_operator.model import labels, logs
+from ccf_operator.model import labels
 from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
+from ccf_operator.runtime import logs
 
 _CCF_ROLES = frozenset({labels.Role.NODE, labels.Role.CANDIDATE, labels.Role.WINNER})
 

@@ -16,7 +16,8 @@ from dataclasses import dataclass
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Gateway, Outcome
-from ccf_operator.model import labels, logs
+from ccf_operator.model import labels
+from ccf_operator.runtime import logs
 
 POLL_INTERVAL = 5.0
 """Seconds between two reads of a namespace's RoleBinding."""

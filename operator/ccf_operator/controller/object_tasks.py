@@ -18,9 +18,9 @@ from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.gateway import Raw
-from ccf_operator.model import logs
-from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.runtime import logs
+from ccf_operator.runtime.cancellation import cancel_and_wait
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 _log = logs.get(__name__)
 

@@ -25,13 +25,13 @@ from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
 from ccf_operator.domain.observation import OperatorMemberView
+from ccf_operator.inputs.user_keys import read_member_identity
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Confirm, Raw
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.identity import BadCertificate
-from ccf_operator.model.user_keys import read_member_identity
-from ccf_operator.model.user_text import BadInput
 
 SIGN_SECONDS = 3.0
 """Timeout in seconds for sending a message and receiving the response. A message that timed out may still have arrived.

@@ -21,7 +21,8 @@ from ccf_operator.kube.errors import Forbidden, NotServed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.ownership import network_name, owner_uid
 from ccf_operator.kube.parsing import machine_view, persistent_volume_view, pod_view
-from ccf_operator.model import labels, logs
+from ccf_operator.model import labels
+from ccf_operator.runtime import logs
 
 RETRY_DELAY = 2.0
 """Seconds before the operator retries a pod that it could not release."""

@@ -15,9 +15,9 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeleteConfigMap
 from ccf_operator.domain.observation import PolicyInputs
 from ccf_operator.domain.spec_digests import revision_digest, with_policy
+from ccf_operator.inputs.security_policy import encoded, host_data_of, read_policy
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.model import names
-from ccf_operator.model.security_policy import encoded, host_data_of, read_policy
-from ccf_operator.model.user_text import BadInput
 
 ANNOTATIONS_LIMIT = 250_000
 """The bytes that the encoded policy and the user's annotations can have. Kubernetes allows 256 KiB for all of a pod's

@@ -10,9 +10,9 @@ from typing import Any
 
 from ccf_operator.api.spec import CCFNetworkSpec, Member, PemSource, RecoveryRole
 from ccf_operator.domain.observation import MemberFiles, SpecReferences
-from ccf_operator.model import user_keys
+from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import BadInput, decode_text
 from ccf_operator.model.text import to_json
-from ccf_operator.model.user_text import BadInput, decode_text
 
 SIZE_LIMIT = 900_000
 """The maximum total bytes of the constitution and the members' files and data. They share one ConfigMap with CCF's

@@ -17,9 +17,10 @@ from ccf_operator.api import crd
 from ccf_operator.api.served_fields import lacking
 from ccf_operator.kube.errors import KubeError, Unavailable
 from ccf_operator.kube.gateway import Gateway
-from ccf_operator.model import labels, logs
+from ccf_operator.model import labels
 from ccf_operator.model.backoff import Backoff
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.runtime import logs
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 CRD_CHECK_INTERVAL = 60.0
 """Seconds between two checks while all CRDs are complete."""

@@ -12,10 +12,10 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, ValidationError
 
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member import witness_file
 from ccf_operator.member.records import Identity, Witnessed
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
-from ccf_operator.model.user_text import BadInput
 
 FORMAT_VERSION = 1
 # The cluster can offer any number of services, so only the latest ones that the agent did not sign for are kept.

@@ -15,12 +15,12 @@ import httpx
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError
 from ccf_operator.ccf.response_parsing import Unreadable
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.errors import AccessError, Incomplete, RolledBack, Unreachable, Untrusted
 from ccf_operator.member.records import Summary
 from ccf_operator.member.responses import parse_summary
 from ccf_operator.member.transport import AdmittedTransport, Peers
 from ccf_operator.model.identity import endorsed_by
-from ccf_operator.model.user_text import BadInput
 
 __all__ = ["AccessError", "Connection", "Incomplete", "RolledBack", "Unreachable", "Untrusted", "connect", "parse_url"]
 

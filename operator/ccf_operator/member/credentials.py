@@ -11,8 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from ccf_operator.ccf.governance.messages import member_id
-from ccf_operator.model import user_keys
-from ccf_operator.model.user_text import BadInput, decode_ascii_parts, parse_json
+from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import BadInput, decode_ascii_parts, parse_json
 
 SHARE_SIZE = 44
 """The size of a decrypted recovery share in bytes: an index and ten values, each a 32-bit little-endian number."""

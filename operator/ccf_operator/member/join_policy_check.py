@@ -10,9 +10,9 @@ import re
 
 from ccf_operator.attestation.policy import Policy
 from ccf_operator.attestation.report import PRODUCTS
+from ccf_operator.inputs import limits
 from ccf_operator.member.evidence_text import listed
 from ccf_operator.member.findings import CheckName, Finding, Result
-from ccf_operator.model import limits
 
 _UVM = re.compile(r'(?P<source>snp\.uvmEndorsements:.+) \{"svn":"(?P<svn>[0-9]{1,9})"\}')
 _TCB = re.compile(r"(?P<cpuid>[0-9a-f]{8}) (?P<minimum>\{.*\})")

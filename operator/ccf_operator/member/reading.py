@@ -24,13 +24,13 @@ from ccf_operator.ccf.governance.state import ProposalRow, ProposalState
 from ccf_operator.ccf.pinned_tls import open_proven
 from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
 from ccf_operator.ccf.states import NodeStatus, ServiceState, TransactionStatus
+from ccf_operator.inputs import limits
 from ccf_operator.member import responses
 from ccf_operator.member.connection import Connection, parse_url
 from ccf_operator.member.errors import Incomplete, Lagging, RolledBack, Unreachable, Untrusted
 from ccf_operator.member.governance_checks import share_digest
 from ccf_operator.member.receipts import latest_receipt
 from ccf_operator.member.records import Governance, Identity, ServiceView, Summary, Witnessed
-from ccf_operator.model import limits
 from ccf_operator.model.identity import BadCertificate, endorsed_by
 from ccf_operator.model.txid import TxID
 

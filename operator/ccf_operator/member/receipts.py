@@ -12,10 +12,10 @@ from http import HTTPStatus
 
 from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient, GovernanceError
 from ccf_operator.ccf.ledger.receipts import BadReceipt, proven_transaction
+from ccf_operator.inputs import limits
 from ccf_operator.member.errors import Untrusted
 from ccf_operator.member.records import Identity, Summary
 from ccf_operator.member.responses import parse_view_history
-from ccf_operator.model import limits
 from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
 

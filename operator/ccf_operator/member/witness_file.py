@@ -13,10 +13,10 @@ from pydantic.alias_generators import to_camel
 
 from ccf_operator.ccf.answer_fields import TransactionID
 from ccf_operator.ccf.governance.state import MemberState
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.records import Governance, Identity, Witnessed
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 from ccf_operator.model.text import printable_line
-from ccf_operator.model.user_text import BadInput
 
 _FIX = "Use a file that ccf-member-agent wrote, and do not edit it"
 

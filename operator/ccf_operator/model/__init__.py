@@ -1,4 +1,4 @@
-"""Basic types and helpers that all other packages share, such as transaction IDs, names, labels and logging.
+"""Basic types and pure functions that all other packages share, such as transaction IDs, names and labels.
 
 This package imports no other package of the operator.
 """

@@ -13,7 +13,8 @@ from ccf_operator.api.ccf_settings import Attestation, EndorsementsServer, LogLe
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
-from ccf_operator.model import labels, names, security_policy
+from ccf_operator.inputs import security_policy
+from ccf_operator.model import labels, names
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.node_spec import NodeOrder
 

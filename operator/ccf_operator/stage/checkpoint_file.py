@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.contract.layout import VERIFIED
-from ccf_operator.model.limits import CHECKPOINT, read_file
+from ccf_operator.inputs.limits import CHECKPOINT, read_file
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.json_log import say
 

@@ -15,8 +15,8 @@ from random import Random
 import httpx
 
 from ccf_operator.model import labels
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.model.labels import Role
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.world.api import Api, ApiError, Raw
 from integration.world.cluster_dns import ClusterDns
 from integration.world.kubelet_logs import serve_logs

@@ -19,8 +19,8 @@ import httpx
 from ccf_operator.backup.__main__ import main as backup_main
 from ccf_operator.contract.layout import CCF, SCANNER, SENDER, STAGE, WRITABLE
 from ccf_operator.model import labels, names
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
 from ccf_operator.model.labels import Role
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 from ccf_operator.stage.__main__ import main as stage_main
 from integration.world.api import Api, ApiError, Raw
 from integration.world.cluster_dns import DOMAIN, ClusterDns

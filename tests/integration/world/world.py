@@ -15,7 +15,7 @@ from typing import Any
 from unittest.mock import patch
 
 from ccf_operator.model import labels
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane
 from integration.manifests import member, minimal, without_share
 from integration.world.api import Api, Raw

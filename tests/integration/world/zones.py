@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.model.labels import HOSTNAME, ZONE
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import Program
 from integration.world.api import Raw
 from integration.world.world import World

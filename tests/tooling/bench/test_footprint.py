@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 from e2e.bench import footprint
 from e2e.bench.result import Footprint, Load
 from e2e.harness.running_agents import policy

@@ -17,9 +17,9 @@ from ccf_operator.agent.external_command import KeyFailure, parse_command
 from ccf_operator.agent.keys import TEST_MESSAGE, Keys, file_signer
 from ccf_operator.ccf.governance import cose, messages
 from ccf_operator.ccf.governance.state import ProposalState
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.opening import opening_actions
 from ccf_operator.member.records import Governance, Identity, ServiceView, Summary
-from ccf_operator.model.user_text import BadInput
 from members import generate_operator_member
 
 SHARE = b"\x01\0\0\0" + bytes(range(40))

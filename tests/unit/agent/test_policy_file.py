@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.agent.policy_file import parse_agent_policy
 from ccf_operator.agent.settings import Mode
 from ccf_operator.attestation.policy import parse_policy
-from ccf_operator.model import limits
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput
 from pages import ROOT
 
 ATTESTATION = {"acceptVirtual": True, "hostData": ["12" * 32]}

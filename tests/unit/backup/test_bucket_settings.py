@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from ccf_operator.backup.bucket_settings import KEY_ID, SECRET_KEY, TOKEN, checked_region, read_credentials
 from ccf_operator.backup.opening import open_store
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_text import BadInput
 from saved_forms import certificate_for, der, saved_text, seeded
 
 CA = certificate_for(ec.generate_private_key(ec.SECP256R1()), "ca")

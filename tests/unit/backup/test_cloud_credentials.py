@@ -17,8 +17,8 @@ from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import AUTHORITIES, PROXY_USERNAME, Location, Provider
 from ccf_operator.contract.backup_report import Failure
-from ccf_operator.model.user_keys import private_key_pem
-from ccf_operator.model.user_text import BadInput
+from ccf_operator.inputs.user_keys import private_key_pem
+from ccf_operator.inputs.user_text import BadInput
 from service_account_keys import EMAIL, key_file
 
 ACCOUNT_KEY = "hidden+/" * 10 + "hiddeg=="

@@ -15,7 +15,7 @@ from ccf_operator.ccf.http import NodeConnection, Response
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.model.limits import GOVERNANCE_ANSWER, MIB, NODE_ANSWER, PROPOSAL
+from ccf_operator.inputs.limits import GOVERNANCE_ANSWER, MIB, NODE_ANSWER, PROPOSAL
 from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
 from members import generate_operator_member
 from unit.ccf.recorded_node import from_table, serve

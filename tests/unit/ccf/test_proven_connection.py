@@ -7,7 +7,7 @@ import httpx
 import pytest
 
 from ccf_operator.ccf.proven_connection import ProvenConnection
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 
 REQUEST = httpx.Request("GET", "https://node/node/commit")
 LIMIT = limits.Limit("a test", 4, "")

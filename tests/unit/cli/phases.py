@@ -13,7 +13,7 @@ from typing import Any
 from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.cli.network import Network, Pod
+from ccf_operator.cli.cluster.network import Network, Pod
 from unit.domain.world import UID, World
 
 

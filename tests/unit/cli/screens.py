@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.screen import screen
 from unit.cli.phases import ObservedNetwork
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.cli.cluster_access import ClusterAccess
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.session import Session
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.sessions.cluster_access import ClusterAccess
+from ccf_operator.cli.sessions.session import Session
 
 
 def cluster_session(network, expected: Any = None, *, checks=(), client: Any = None, answers=None):

@@ -8,8 +8,8 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, 
 from ccf_operator.api.node_status import PodState, Silence
 from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMemberStatus
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
-from ccf_operator.cli.advice import MEMBERS, NAMED_IN_TEXT, Advice, advise, out_of_service_commands
-from ccf_operator.cli.network import Network
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.views.advice import MEMBERS, NAMED_IN_TEXT, Advice, advise, out_of_service_commands
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
 from ccf_operator.model.command_lines import NetworkCommands
 from unit.cli import phases

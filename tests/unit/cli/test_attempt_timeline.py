@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 from xml.etree import ElementTree
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
-from ccf_operator.cli.attempt_timeline import AttemptTimeline, attempt_timeline, document, render_bars, render_svg
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.attempt_timeline import AttemptTimeline, attempt_timeline, document, render_bars, render_svg
 from ccf_operator.domain.presentation.attempt_parts import TITLES
 from unit.cli import phases
 

@@ -12,10 +12,10 @@ import pytest
 from ccf_operator.backup.catalog import Catalog
 from ccf_operator.backup.catalog_messages import deleted_backups
 from ccf_operator.backup.listing import describe_catalog
-from ccf_operator.cli import location_pod
 from ccf_operator.cli.app import run
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
+from ccf_operator.cli.locations import location_pod
 from ccf_operator.contract.backup_listing import Listing, Problem, SkippedObject, log_line, parse_location
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
@@ -153,7 +153,7 @@ def test_the_pod_cannot_change_a_pvc(cluster) -> None:
     ],
 )
 def test_storage_that_only_the_cluster_reaches_is_read_by_a_pod(cluster, words, account, monkeypatch) -> None:
-    monkeypatch.delattr("ccf_operator.cli.location_reading.list_directly")
+    monkeypatch.delattr("ccf_operator.cli.locations.location_reading.list_directly")
     assert run(words) == Exit.DONE
     assert [one["spec"].get("serviceAccountName") for one in cluster.created] == [account]
 
@@ -193,7 +193,7 @@ def test_the_pod_is_always_deleted(cluster, trouble, code, monkeypatch) -> None:
     ],
 )
 def test_bad_input_reads_nothing_and_creates_no_pod(cluster, words, code, monkeypatch) -> None:
-    monkeypatch.delattr("ccf_operator.cli.location_reading.list_directly")
+    monkeypatch.delattr("ccf_operator.cli.locations.location_reading.list_directly")
     cluster.missing = "absent"
     assert run(words) == code
     assert cluster.created == []

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.ccf.governance import messages
-from ccf_operator.cli import decisions
+from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.signing import outcome
+from ccf_operator.cli.governance.signing import outcome
 from unit.cli.phases import observe, running
 
 MEMBER, PROPOSAL, NOW = "m" * 64, "ab" * 32, 1_800_000_000

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.cli.connectivity import NoRoute, Route, routes
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.network import Pod
-from ccf_operator.cli.node_queries import query_pod
+from ccf_operator.cli.cluster.connectivity import NoRoute, Route, routes
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.network import Pod
+from ccf_operator.cli.cluster.node_queries import query_pod
 
 FORWARDS = """#!/bin/sh
 echo $$ >> {pids}
@@ -72,7 +72,7 @@ async def test_port_forwarding_is_tried_if_another_host_has_the_pod_ip(
 ) -> None:
     pids = tmp_path / "pids"
     program = kubectl(tmp_path, monkeypatch, FORWARDS.format(pids=pids, port=port))
-    monkeypatch.setattr("ccf_operator.cli.node_queries.OPERATOR_PORT", port)
+    monkeypatch.setattr("ccf_operator.cli.cluster.node_queries.OPERATOR_PORT", port)
     async with routes(program, Route.AUTO) as found:
         answers = await query_pod(found, pod("127.0.0.1"), "ab" * 32)
         assert not answers.reached

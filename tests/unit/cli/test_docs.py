@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.cli.advice import advise
-from ccf_operator.cli.recovery_plan import plan
+from ccf_operator.cli.views.advice import advise
+from ccf_operator.cli.views.recovery_plan import plan
 from unit.cli.documented import parse
 from unit.cli.phases import WORLDS, observe
 

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ccf_operator.cli.formatting import grouped, lineage, shorten, since, span
+from ccf_operator.cli.display.formatting import grouped, lineage, shorten, since, span
 
 
 @pytest.mark.parametrize(

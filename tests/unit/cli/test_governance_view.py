@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from ccf_operator.cli.governance_view import count_active
+from ccf_operator.cli.views.governance_view import count_active
 
 
 @pytest.mark.parametrize("threshold", [None, 1, 2])

@@ -8,9 +8,9 @@ import httpx
 import pytest
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
-from ccf_operator.cli.knowledge import Knowledge
-from ccf_operator.cli.member_checks import with_knowledge_checks, with_opening_checks
-from ccf_operator.cli.service import Expected, ServiceFinding
+from ccf_operator.cli.sessions.knowledge import Knowledge
+from ccf_operator.cli.sessions.member_checks import with_knowledge_checks, with_opening_checks
+from ccf_operator.cli.sessions.service import Expected, ServiceFinding
 from ccf_operator.member.agent_state import Stage, State, Successor
 from ccf_operator.member.findings import CheckName
 from ccf_operator.member.records import Witnessed

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.cli.network import from_objects
+from ccf_operator.cli.cluster.network import from_objects
 from ccf_operator.model import labels
 from ccf_operator.model.labels import Role
 

@@ -13,9 +13,9 @@ from pycose.messages.sign1message import Sign1Message
 
 from ccf_operator.ccf.governance import cose, messages
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import parse_certificate
-from ccf_operator.cli.offline_signing import UnsignedMessage, load, read_signature
-from ccf_operator.cli.signing import Then
+from ccf_operator.cli.governance.identity import parse_certificate
+from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature
+from ccf_operator.cli.governance.signing import Then
 from members import GeneratedMember, generate_operator_member
 
 ALICE = generate_operator_member("alice")

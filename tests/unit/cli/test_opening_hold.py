@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli import proposal_messages
+from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.network import Network
+from ccf_operator.cli.governance import proposal_messages
 from unit.cli.sessions import cluster_session
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from ccf_operator.api.placement_status import NodeMove, PlacementStatus
 from ccf_operator.api.spec import Rollout
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.cluster.rollout import abort_patch, rebalance_patch
 from ccf_operator.cli.commands.status import Observation, document
-from ccf_operator.cli.network import Network
-from ccf_operator.cli.rollout import abort_patch, rebalance_patch
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.domain.steps.summary import update_conditions
 from unit.domain.given import UID, at, view

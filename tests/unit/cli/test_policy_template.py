@@ -10,7 +10,7 @@ import yaml
 from ccf_operator.api.node_status import Command
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.policy_template import policy_input
+from ccf_operator.cli.preflight.policy_template import policy_input
 from ccf_operator.render.pod import pod
 from unit.cli.kubectl_stub import stub
 from unit.render.orders import confidential, order_of

@@ -16,9 +16,10 @@ from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupSch
 from ccf_operator.api.spec import CCFNetworkSpec, Storage
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.app import run
+from ccf_operator.cli.cluster.operator_pods import OperatorPod
 from ccf_operator.cli.commands.check import document, report
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.operator_pods import OperatorPod
 from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.checklist import Checklist, Section
@@ -27,7 +28,6 @@ from ccf_operator.cli.preflight.grouping import grouped
 from ccf_operator.cli.preflight.pod_purposes import PURPOSES, describe_pods
 from ccf_operator.cli.preflight.quota_usage import total, with_defaults
 from ccf_operator.cli.preflight.sample_objects import fit, network_ref, samples, service_samples
-from ccf_operator.cli.terminal import plain
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.render import backup_pods, helper_pods

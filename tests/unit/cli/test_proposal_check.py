@@ -4,8 +4,8 @@ import re
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.messages import Action
-from ccf_operator.cli.proposal_check import opening_problem, proposal_problem
-from ccf_operator.cli.service import Expected
+from ccf_operator.cli.governance.proposal_check import opening_problem, proposal_problem
+from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 

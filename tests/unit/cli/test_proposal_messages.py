@@ -12,23 +12,23 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.ccf.governance import gov_api, messages
 from ccf_operator.ccf.governance.gov_api import Answer
-from ccf_operator.cli import proposal_messages
-from ccf_operator.cli.consortium import ConsortiumMember
+from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.governance_view import (
+from ccf_operator.cli.governance import proposal_messages
+from ccf_operator.cli.governance.consortium import ConsortiumMember
+from ccf_operator.cli.governance.node_changes import node_changes
+from ccf_operator.cli.governance.proposal_check import opening_problem
+from ccf_operator.cli.governance.proposal_messages import Proposed
+from ccf_operator.cli.governance.signing import SigningResult, Then, document, follow_up, outcome
+from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding
+from ccf_operator.cli.views.governance_view import (
     Ballots,
     Governance,
     governance_status_section,
     members_section,
     proposal_section,
 )
-from ccf_operator.cli.node_changes import node_changes
-from ccf_operator.cli.proposal_check import opening_problem
-from ccf_operator.cli.proposal_messages import Proposed
-from ccf_operator.cli.service import Check, Expected, ServiceFinding
-from ccf_operator.cli.signing import SigningResult, Then, document, follow_up, outcome
-from ccf_operator.cli.terminal import plain
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases

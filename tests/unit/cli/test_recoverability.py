@@ -2,8 +2,8 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.cli.consortium import ConsortiumMember
-from ccf_operator.cli.recoverability import recoverability
+from ccf_operator.cli.governance.consortium import ConsortiumMember
+from ccf_operator.cli.governance.recoverability import recoverability
 
 ROLES = {"P": "Participant", "O": "Owner", "N": "NonParticipant", "p": "Participant"}
 

@@ -8,13 +8,13 @@ from ccf_operator.api.attempt_status import CandidateResult, CandidateStage
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.node_status import StageProgress, WriteCheck, WriteCheckResult
 from ccf_operator.api.reasons import Reason
-from ccf_operator.cli import decisions
-from ccf_operator.cli.advice import NOBODY, advise
+from ccf_operator.cli.cluster import decisions
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.network import Network
-from ccf_operator.cli.recovery_plan import RecoveryPlan, plan, render, render_start_effects
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.views.advice import NOBODY, advise
+from ccf_operator.cli.views.recovery_plan import RecoveryPlan, plan, render, render_start_effects
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import DecisionView

@@ -11,10 +11,10 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.spec import Restore
 from ccf_operator.cli.app import run
-from ccf_operator.cli.confirmation import show_service
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.service import expected_service
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.governance.confirmation import show_service
+from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.domain.effects import PublishEvent
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.cli import phases

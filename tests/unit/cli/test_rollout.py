@@ -9,9 +9,9 @@ import pytest
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutFailure, RolloutStatus
 from ccf_operator.api.service_status import LedgerVersions
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.cluster.rollout import abort_patch, describe, replace_patch, resume_patch
 from ccf_operator.cli.errors import Failure
-from ccf_operator.cli.network import Network
-from ccf_operator.cli.rollout import abort_patch, describe, replace_patch, resume_patch
 from ccf_operator.domain.spec_digests import revision_settings
 from unit.cli.phases import observe, running
 from unit.domain.given import at, spec

@@ -10,11 +10,11 @@ from rich.console import Group
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims
-from ccf_operator.cli.advice import MEMBERS, ON_CALL
-from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.output import Commands, Fitted, redraw
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.output import Commands, Fitted, redraw
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.advice import MEMBERS, ON_CALL
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
 from ccf_operator.model.txid import TxID
 from unit.cli import phases

@@ -8,7 +8,7 @@ from ccf_operator.api.attempt_status import Winner
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.service import Check, ServiceFinding, check, expected_service
+from ccf_operator.cli.sessions.service import Check, ServiceFinding, check, expected_service
 from unit.cli import phases
 from unit.cli.phases import ObservedNetwork, observe
 from unit.domain.world import World, digest

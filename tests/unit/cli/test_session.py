@@ -6,7 +6,7 @@ import pytest
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.service import Expected
+from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from unit.cli import phases

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import CandidateStage
-from ccf_operator.cli.attempt_view import describe_progress
 from ccf_operator.cli.commands.status import Observation, document
+from ccf_operator.cli.views.attempt_view import describe_progress
 from unit.cli import phases
 from unit.cli.screens import shown
 from unit.domain.given import at, candidate

@@ -7,8 +7,8 @@ from rich.table import Table
 from rich.text import Text
 
 from ccf_operator.ccf.governance.action_descriptions import describe_action
-from ccf_operator.cli.output import marked
-from ccf_operator.cli.terminal import console, error_console, escape_controls, plain
+from ccf_operator.cli.display.output import marked
+from ccf_operator.cli.display.terminal import console, error_console, escape_controls, plain
 
 
 def test_control_characters_are_replaced_with_symbols() -> None:

@@ -12,17 +12,17 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance import gov_api
-from ccf_operator.cli import recovery_plan
+from ccf_operator.cli.cluster.network import Network, from_objects
+from ccf_operator.cli.cluster.rollout import abort_patch, describe
+from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
 from ccf_operator.cli.commands.status import Observation, document
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.network import Network, from_objects
-from ccf_operator.cli.node_changes import node_changes
-from ccf_operator.cli.proposal_check import require_viable_joiners
-from ccf_operator.cli.rollout import abort_patch, describe
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.service import require_members_requested
-from ccf_operator.cli.terminal import plain
-from ccf_operator.cli.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.governance.node_changes import node_changes
+from ccf_operator.cli.governance.proposal_check import require_viable_joiners
+from ccf_operator.cli.sessions.service import require_members_requested
+from ccf_operator.cli.views import recovery_plan
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.spec_digests import revision_settings
 from unit.api.examples import enums, full, full_network_status, objects, value_at, with_value
 from unit.cli import phases

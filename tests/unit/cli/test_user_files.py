@@ -17,21 +17,22 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.ccf.governance import cose, messages
-from ccf_operator.cli import identity, terminal
 from ccf_operator.cli.app import run
+from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.options import Format, ServiceOptions
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.commands import external
+from ccf_operator.cli.display import terminal
+from ccf_operator.cli.display.output import write
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.manifest_file import read_objects
-from ccf_operator.cli.offline_signing import UnsignedMessage, load, read_signature
-from ccf_operator.cli.options import Format, ServiceOptions
-from ccf_operator.cli.output import write
-from ccf_operator.cli.proposal_check import proposal_problem
-from ccf_operator.cli.proposal_file import read_ballot, read_proposal
-from ccf_operator.cli.service import expected_service
-from ccf_operator.cli.signing import Then
-from ccf_operator.cli.target import Target
-from ccf_operator.model import limits
+from ccf_operator.cli.governance import identity
+from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature
+from ccf_operator.cli.governance.proposal_check import proposal_problem
+from ccf_operator.cli.governance.proposal_file import read_ballot, read_proposal
+from ccf_operator.cli.governance.signing import Then
+from ccf_operator.cli.sessions.service import expected_service
+from ccf_operator.inputs import limits
 from saved_forms import certificate_for, private_pem, saved_pem, saved_text, seeded
 from unit.cli import phases
 from unit.cli.kubectl_stub import stub

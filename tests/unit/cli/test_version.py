@@ -5,10 +5,10 @@ import json
 import pytest
 
 from ccf_operator.cli.app import run
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
+from ccf_operator.cli.cluster.operator_pods import OperatorPod
 from ccf_operator.cli.commands import version
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
-from ccf_operator.cli.operator_pods import OperatorPod
 
 ALL = "*"
 

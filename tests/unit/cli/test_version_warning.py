@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.status import Condition
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import plain
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.screen import screen
 from unit.cli.phases import WORLDS, observe
 
 

@@ -13,8 +13,8 @@ from structlog.testing import capture_logs
 from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
 from ccf_operator.controller.networks.attempt_trace import trace_attempt
 from ccf_operator.domain.presentation.attempt_parts import TITLES
-from ccf_operator.model import logs, tracing
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime import logs, tracing
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from collector import Collector, collecting
 from unit.controller.built_loops import Built
 
@@ -69,7 +69,7 @@ async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Coll
 def test_nothing_of_opentelemetry_is_imported_while_it_is_off() -> None:
     script = (
         "import sys, ccf_operator.controller.application\n"
-        "from ccf_operator.model import tracing\n"
+        "from ccf_operator.runtime import tracing\n"
         "with tracing.span('x'): assert tracing.trace_id() is None\n"
         "print([name for name in sys.modules if name.startswith('opentelemetry')])"
     )

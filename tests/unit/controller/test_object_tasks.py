@@ -7,7 +7,7 @@ from structlog.testing import capture_logs
 
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.kube.errors import Forbidden
-from ccf_operator.model import logs
+from ccf_operator.runtime import logs
 
 KEY = ObjectKey("money", "bank", "1")
 

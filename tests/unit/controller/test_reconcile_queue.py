@@ -5,7 +5,7 @@ import math
 from collections.abc import Callable
 
 from ccf_operator.controller.networks.reconcile_queue import ReconcileQueue, Urgency
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime.cancellation import cancel_and_wait
 
 ALWAYS_BUSY, ALWAYS_IDLE = -math.inf, math.inf
 

@@ -13,7 +13,7 @@ from ccf_operator.controller.orphaned_pods import OrphanedPods
 from ccf_operator.kube.errors import Unavailable
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
-from ccf_operator.model.cancellation import cancel_and_wait
+from ccf_operator.runtime.cancellation import cancel_and_wait
 from unit.controller.api_server import Answer, ApiServer
 
 

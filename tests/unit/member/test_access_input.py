@@ -8,13 +8,13 @@ import pytest
 
 from ccf_operator.ccf.governance.state import MemberState
 from ccf_operator.ccf.response_parsing import Unreadable
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member import responses
 from ccf_operator.member.connection import parse_url
 from ccf_operator.member.records import Governance, Identity, Witnessed
 from ccf_operator.member.witness_file import from_document, to_document
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
-from ccf_operator.model.user_text import BadInput
 from members import generate_operator_member
 
 CERTIFICATE = generate_operator_member("service").certificate_pem

@@ -13,7 +13,7 @@ from ccf_operator.backup import __main__ as backup_program
 from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
 from ccf_operator.backup.verification import verify_volume
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.offline_signing import load
+from ccf_operator.cli.governance.offline_signing import load
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.backup_order import Location, Retention, VerifyOrder, dump_order
 from ccf_operator.contract.stage_plan import BadPlan, parse_plan

@@ -11,7 +11,7 @@ from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.status import Phase
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.verification import verify_stored
-from ccf_operator.cli.offline_signing import load, read_signature
+from ccf_operator.cli.governance.offline_signing import load, read_signature
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
 from ccf_operator.domain.spec_digests import revision_digest, with_settings

@@ -12,10 +12,10 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import MemberFiles, PolicyInputs, SpecReferences
+from ccf_operator.inputs.security_policy import host_data_of
 from ccf_operator.model import names
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.model.security_policy import host_data_of
 from ccf_operator.render.node_spec import NodeOrder, Platform, order
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)

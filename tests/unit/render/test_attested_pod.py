@@ -9,8 +9,8 @@ import pytest
 from ccf_operator.api.node_status import Command, Machine
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.inputs.security_policy import ANNOTATION
 from ccf_operator.model import labels
-from ccf_operator.model.security_policy import ANNOTATION
 from ccf_operator.render import helper_pods
 from ccf_operator.render.attested_pod import policy_copy
 from ccf_operator.render.ccf_config import config_json

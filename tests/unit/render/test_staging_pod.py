@@ -8,9 +8,9 @@ import pytest
 from ccf_operator.api.node_status import Command, PodState, Staging
 from ccf_operator.domain.nodes.pod_progress import pod_state
 from ccf_operator.domain.staging_pods import staging_for
+from ccf_operator.inputs.security_policy import ANNOTATION
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
-from ccf_operator.model.security_policy import ANNOTATION
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.pod import pod
 from tests.unit.render.orders import NODE, VOLUME, confidential, order_of, spec

@@ -6,7 +6,7 @@ tags, so that a short input can take any amount of time or memory.
 
 from __future__ import annotations
 
-from ccf_operator.model.limits import CBOR_DEPTH, CBOR_VALUES
+from ccf_operator.inputs.limits import CBOR_DEPTH, CBOR_VALUES
 
 _BYTES, _TEXT, _ARRAY, _MAP, _TAG = 2, 3, 4, 5, 6
 _INDEFINITE, _BREAK = 31, 0xFF

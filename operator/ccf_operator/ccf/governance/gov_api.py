@@ -53,9 +53,9 @@ from ccf_operator.ccf.response_parsing import Unreadable, parse_transaction_stat
 from ccf_operator.ccf.states import TransactionStatus, VotingState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
-from ccf_operator.model import limits
+from ccf_operator.inputs import limits
 from ccf_operator.model.text import printable_line
-from ccf_operator.model.tls import without_strict_profile
+from ccf_operator.runtime.tls import without_strict_profile
 
 __all__ = [
     "NO",

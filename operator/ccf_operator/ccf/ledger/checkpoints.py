@@ -26,8 +26,8 @@ from xxhash import xxh3_128
 
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.public_tables import Configuration, PublicState, ServiceRow, SnapshotEvidence
+from ccf_operator.inputs.limits import load_json
 from ccf_operator.model import stored_formats
-from ccf_operator.model.limits import load_json
 from ccf_operator.model.txid import TxID
 
 VERSION = stored_formats.CHECKPOINT.version

@@ -34,7 +34,7 @@ from ccf_operator.ccf.ledger.unfinished import (
     length_without_zeros,
 )
 from ccf_operator.ccf.versions import LEDGER_ENTRY
-from ccf_operator.model.limits import LEDGER_METADATA, LimitExceeded
+from ccf_operator.inputs.limits import LEDGER_METADATA, LimitExceeded
 
 GCM_HEADER = struct.Struct("<16xQI")
 _U64 = struct.Struct("<Q")

@@ -12,7 +12,14 @@ import typer
 from rich.table import Table
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
-from ccf_operator.cli.backup_address import (
+from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.options import DryRun, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
+from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.display.output import message_console, write
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.locations.backup_address import (
     ADDRESSES,
     SNAPSHOT,
     ListingOptions,
@@ -20,14 +27,7 @@ from ccf_operator.cli.backup_address import (
     check_unused_options,
     location,
 )
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
-from ccf_operator.cli.location_view import print_listing
-from ccf_operator.cli.manifest_file import read_objects
-from ccf_operator.cli.network import load
-from ccf_operator.cli.options import DryRun, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import message_console, write
-from ccf_operator.cli.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.locations.location_view import print_listing
 from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
@@ -162,7 +162,7 @@ async def backups(
 
 async def _list_location(kubectl: Kubectl, address: str, options: ListingOptions, output: Format) -> None:
     # This module imports the storage library, which no other command needs.
-    from ccf_operator.cli.location_listing import cancelled_by_termination, read_listing
+    from ccf_operator.cli.locations.location_listing import cancelled_by_termination, read_listing
 
     with cancelled_by_termination():
         listing = await read_listing(kubectl, address, options)

@@ -13,20 +13,20 @@ import typer
 from rich.console import RenderableType
 from rich.text import Text
 
-from ccf_operator.cli import completion_words
-from ccf_operator.cli.connectivity import Route
+from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.options import Connectivity, Format, Output, on_cluster
+from ccf_operator.cli.arguments.user_files import name_of
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.display.output import Commands, marked, write
+from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.manifest_file import read_objects
-from ccf_operator.cli.options import Connectivity, Format, Output, on_cluster
-from ccf_operator.cli.output import Commands, marked, write
 from ccf_operator.cli.preflight.checklist import Checklist, Section
 from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.grouping import grouped
 from ccf_operator.cli.preflight.manifest import Manifest, parse_manifest
 from ccf_operator.cli.preflight.reads import Cluster, current_namespace
-from ccf_operator.cli.terminal import console
-from ccf_operator.cli.user_files import name_of
 from ccf_operator.model.plurals import counted
 
 Name = Annotated[

@@ -11,15 +11,7 @@ import typer
 from rich.console import Console
 from rich.text import Text
 
-from ccf_operator.cli import confirmation, member_actions, proposal_messages
-from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId, Show
-from ccf_operator.cli.connectivity import Route
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.identity import load_certificate
-from ccf_operator.cli.member_checks import with_opening_checks
-from ccf_operator.cli.member_session import require_allowed, session_of
-from ccf_operator.cli.offline_signing import UnsignedMessage, load, read_signature, tbs_path
-from ccf_operator.cli.options import (
+from ccf_operator.cli.arguments.options import (
     AcceptFailed,
     AttestationOptions,
     Connectivity,
@@ -36,10 +28,18 @@ from ccf_operator.cli.options import (
     Witness,
     on_service,
 )
-from ccf_operator.cli.output import message_console, write
-from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
-from ccf_operator.cli.signing import Then, document, follow_up
-from ccf_operator.cli.target import Target
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId, Show
+from ccf_operator.cli.display.output import message_console, write
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import confirmation, member_actions, proposal_messages
+from ccf_operator.cli.governance.identity import load_certificate
+from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature, tbs_path
+from ccf_operator.cli.governance.signing import Then, document, follow_up
+from ccf_operator.cli.sessions.member_checks import with_opening_checks
+from ccf_operator.cli.sessions.member_session import require_allowed, session_of
+from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
 
 prepare = typer.Typer(
     no_args_is_help=True,

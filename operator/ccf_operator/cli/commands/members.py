@@ -15,12 +15,7 @@ from rich.console import Console
 from rich.text import Text
 
 from ccf_operator.ccf.states import MemberStatus, VotingState
-from ccf_operator.cli import confirmation, consortium, governance_view, member_actions, proposal_messages
-from ccf_operator.cli.identity import load_certificate, load_member
-from ccf_operator.cli.member_checks import with_opening_checks
-from ccf_operator.cli.member_session import require_allowed, session_of
-from ccf_operator.cli.offline_signing import write_new
-from ccf_operator.cli.options import (
+from ccf_operator.cli.arguments.options import (
     AttestationOptions,
     Certificate,
     DecryptedShare,
@@ -34,13 +29,19 @@ from ccf_operator.cli.options import (
     TrustNodes,
     on_service,
 )
-from ccf_operator.cli.output import Rows, message_console, print_sections, titled, write
-from ccf_operator.cli.policy_check import NO_POLICY, PolicyCheck
-from ccf_operator.cli.recoverability import recoverability
-from ccf_operator.cli.session import Session
-from ccf_operator.cli.signing import document
-from ccf_operator.cli.target import Target
-from ccf_operator.cli.terminal import console
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.display.output import Rows, message_console, print_sections, titled, write
+from ccf_operator.cli.display.terminal import console
+from ccf_operator.cli.governance import confirmation, consortium, member_actions, proposal_messages
+from ccf_operator.cli.governance.identity import load_certificate, load_member
+from ccf_operator.cli.governance.offline_signing import write_new
+from ccf_operator.cli.governance.recoverability import recoverability
+from ccf_operator.cli.governance.signing import document
+from ccf_operator.cli.sessions.member_checks import with_opening_checks
+from ccf_operator.cli.sessions.member_session import require_allowed, session_of
+from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.cli.views import governance_view
 
 Show = Callable[[Console, Session], None]
 

@@ -11,18 +11,19 @@ from pydantic import ValidationError
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.releases import ASSUMED
-from ccf_operator.cli import completion_words, policy_template
+from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.options import Format, on_cluster
+from ccf_operator.cli.arguments.user_files import name_of
+from ccf_operator.cli.arguments.version_option import supported_version
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.cluster.tolerant_reading import UPGRADE
+from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.terminal import error_console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.manifest_file import read_objects
-from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, on_cluster
-from ccf_operator.cli.output import write
+from ccf_operator.cli.preflight import policy_template
 from ccf_operator.cli.preflight.manifest import parse_manifest
-from ccf_operator.cli.terminal import error_console
-from ccf_operator.cli.tolerant_reading import UPGRADE
-from ccf_operator.cli.user_files import name_of
-from ccf_operator.cli.version_option import supported_version
 from ccf_operator.domain.image_versions import version_of_image
 
 policy = typer.Typer(no_args_is_help=True, help="Prepare the security policy of a confidential network.")

@@ -16,17 +16,19 @@ from rich.text import Text
 
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.decision import Action, DecisionState
-from ccf_operator.cli import completion_words, decisions, recovery_plan
-from ccf_operator.cli.attempt_view import describe_decision, history_section, timeline_line
-from ccf_operator.cli.confirmation import confirm
-from ccf_operator.cli.decisions import Decision
+from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments.options import DecidingOptions, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.cluster import decisions
+from ccf_operator.cli.cluster.decisions import Decision
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
+from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
+from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.formatting import shorten
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
-from ccf_operator.cli.network import Network, load
-from ccf_operator.cli.options import DecidingOptions, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import marked, message_console, print_sections, titled, write
-from ccf_operator.cli.terminal import console
+from ccf_operator.cli.governance.confirmation import confirm
+from ccf_operator.cli.views import recovery_plan
+from ccf_operator.cli.views.attempt_view import describe_decision, history_section, timeline_line
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import kubectl_command, plugin_command

@@ -18,17 +18,18 @@ import yaml
 from rich.console import RenderableType
 
 from ccf_operator import __version__
-from ccf_operator.cli import completion_words, operator_pods
-from ccf_operator.cli.connectivity import Route, routes
+from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments.options import Connectivity, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.cluster import operator_pods
+from ccf_operator.cli.cluster.connectivity import Route, routes
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
+from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.terminal import error_console, escape_controls, plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, cluster_failure
-from ccf_operator.cli.network import Network, load
-from ccf_operator.cli.node_queries import query_nodes
-from ccf_operator.cli.options import Connectivity, Format, NetworkName, Output, on_cluster
-from ccf_operator.cli.output import write
 from ccf_operator.cli.redaction import redact
-from ccf_operator.cli.screen import screen
-from ccf_operator.cli.terminal import error_console, escape_controls, plain
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 

@@ -9,13 +9,13 @@ from typing import Annotated
 import typer
 
 from ccf_operator.api.attempt_status import Attempt, AttemptSummary
-from ccf_operator.cli.attempt_timeline import attempt_timeline, document, render_bars, render_svg
+from ccf_operator.cli.arguments.options import Format, NetworkName, on_cluster
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.display.output import is_safe_to_print, write
+from ccf_operator.cli.display.terminal import console, escape_controls
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl
-from ccf_operator.cli.network import load
-from ccf_operator.cli.options import Format, NetworkName, on_cluster
-from ccf_operator.cli.output import is_safe_to_print, write
-from ccf_operator.cli.terminal import console, escape_controls
+from ccf_operator.cli.views.attempt_timeline import attempt_timeline, document, render_bars, render_svg
 
 
 class Form(StrEnum):

@@ -7,12 +7,12 @@ from typing import Annotated
 import typer
 
 from ccf_operator import __version__
+from ccf_operator.cli.arguments.options import Format, Output, on_cluster
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
+from ccf_operator.cli.cluster.operator_pods import SELECTOR, Lookup, OperatorPod, find_operator
+from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.terminal import error_console, escape_controls
 from ccf_operator.cli.errors import Failure
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed
-from ccf_operator.cli.operator_pods import SELECTOR, Lookup, OperatorPod, find_operator
-from ccf_operator.cli.options import Format, Output, on_cluster
-from ccf_operator.cli.output import write
-from ccf_operator.cli.terminal import error_console, escape_controls
 
 Client = Annotated[bool, typer.Option("--client", help="Show only the plugin's version. Do not contact the cluster.")]
 

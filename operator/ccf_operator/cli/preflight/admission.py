@@ -7,7 +7,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from ccf_operator.api.obstacle_status import ObstacleReason
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 
 _QUOTA_WARNING_FIXES = {

@@ -16,11 +16,12 @@ from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupSch
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli.connectivity import Route
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.cluster.network import from_objects
+from ccf_operator.cli.cluster.operator_pods import OperatorPod
+from ccf_operator.cli.cluster.tolerant_reading import known_parts, read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Object
-from ccf_operator.cli.network import from_objects
-from ccf_operator.cli.operator_pods import OperatorPod
 from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, recovery, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
@@ -30,7 +31,6 @@ from ccf_operator.cli.preflight.quota_usage import with_defaults
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.cli.preflight.sample_objects import Sample, fit, network_ref, samples, service_samples
 from ccf_operator.cli.preflight.security_policy import judge_policy
-from ccf_operator.cli.tolerant_reading import known_parts, read_spec, read_status
 from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
 from ccf_operator.domain.observation import PolicyInputs

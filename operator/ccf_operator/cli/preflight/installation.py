@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from ccf_operator import __version__
 from ccf_operator.api import crd
 from ccf_operator.api.served_fields import lacking
-from ccf_operator.cli.kubectl import Object
-from ccf_operator.cli.operator_pods import SELECTOR, OperatorPod
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.cluster.operator_pods import SELECTOR, OperatorPod
+from ccf_operator.cli.cluster.tolerant_reading import UPGRADE
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
-from ccf_operator.cli.tolerant_reading import UPGRADE
 
 INSTALLED, FOR_OPERATOR, FOR_PLUGIN, RUNNING = "crds.installed", "crds.operator", "crds.plugin", "operator.running"
 

@@ -10,7 +10,7 @@ from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec
 from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleCondition
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli.formatting import span
+from ccf_operator.cli.display.formatting import span
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.model.command_lines import NetworkCommands
 

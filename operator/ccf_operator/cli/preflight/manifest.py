@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.model import labels
 

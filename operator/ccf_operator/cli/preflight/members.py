@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 
 from ccf_operator.api.spec import CCFNetworkSpec, RecoveryRole
 from ccf_operator.ccf.states import MemberStatus
-from ccf_operator.cli.consortium import ConsortiumMember
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.governance.consortium import ConsortiumMember
+from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
-from ccf_operator.cli.recoverability import recoverability
 from ccf_operator.domain.spec_references import Data, config_map_data, resolve
 
 FILES, SHARES = "members.files", "members.shares"

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.domain.observation import HostView
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, nodes_per_domain

@@ -13,7 +13,7 @@ from fractions import Fraction
 
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.cli.preflight.quota_usage import amount, largest, total
 from ccf_operator.model import labels

@@ -7,7 +7,7 @@ from copy import deepcopy
 from datetime import datetime, timedelta
 from fractions import Fraction
 
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.model.quantities import parse_quantity
 
 Usage = dict[str, Fraction]

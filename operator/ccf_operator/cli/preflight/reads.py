@@ -7,14 +7,14 @@ import json
 import re
 from dataclasses import dataclass, field
 
-from ccf_operator.cli import consortium
-from ccf_operator.cli.cluster_access import open_session
-from ccf_operator.cli.connectivity import Route
-from ccf_operator.cli.consortium import ConsortiumMember
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
+from ccf_operator.cli.cluster.operator_pods import Lookup, OperatorPod, find_operator
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.kubectl import Kubectl, KubectlFailed, Object
-from ccf_operator.cli.operator_pods import Lookup, OperatorPod, find_operator
+from ccf_operator.cli.governance import consortium
+from ccf_operator.cli.governance.consortium import ConsortiumMember
 from ccf_operator.cli.preflight.findings import Refused
+from ccf_operator.cli.sessions.cluster_access import open_session
 from ccf_operator.model import labels
 
 _CONCURRENT_REQUESTS = 6

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ccf_operator.api.spec import Recovery, RecoveryMode, SnapshotBefore, SnapshotPolicy
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 
 MODE, SNAPSHOTS = "recovery.mode", "recovery.snapshots"

@@ -11,7 +11,7 @@ from ccf_operator.api.backup_location import Destination, RestoreSource
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec, Restore
 from ccf_operator.ccf.versions.version import version_or_none
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.domain.observation import PolicyInputs, SpecReferences
 from ccf_operator.domain.spec_digests import with_policy

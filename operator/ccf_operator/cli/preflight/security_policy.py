@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.members import checked_data
 from ccf_operator.domain.observation import PolicyInputs

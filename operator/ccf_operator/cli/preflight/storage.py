@@ -8,7 +8,7 @@ from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Storage
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.cli.kubectl import Object
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.contract.layout import SYNC
 from ccf_operator.domain.presentation.conditions import ConditionType

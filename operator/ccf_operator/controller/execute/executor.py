@@ -38,7 +38,7 @@ from ccf_operator.kube.errors import Conflict, KubeError, NameTaken, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import volume_snapshot_view
 from ccf_operator.kube.watch_cache import CachedReads
-from ccf_operator.model import labels, logs, names, tracing
+from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render import helper_pods
 from ccf_operator.render.attested_pod import policy_copy
@@ -51,6 +51,7 @@ from ccf_operator.render.node_spec import NotRenderable, Platform, order
 from ccf_operator.render.service_identity import identity_config_map
 from ccf_operator.render.services import governance_service, services
 from ccf_operator.render.volume_snapshot import volume_snapshot
+from ccf_operator.runtime import logs, tracing
 
 NO_RETRY_DELAY = 3600.0
 """The delay in seconds that `Executor.next_try` returns if nothing needs a retry.

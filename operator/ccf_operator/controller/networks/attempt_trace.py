@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
-from ccf_operator.model import logs, tracing
-from ccf_operator.model.tracing import FinishedSpan
+from ccf_operator.runtime import logs, tracing
+from ccf_operator.runtime.tracing import FinishedSpan
 
 _log = logs.get(__name__)
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.gateway import Gateway
-from ccf_operator.model import logs
+from ccf_operator.runtime import logs
 
 EVERY_SECONDS = 2.0
 AT_ONCE = 10

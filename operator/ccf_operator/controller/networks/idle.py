@@ -21,8 +21,9 @@ from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.steady_state import IDLE_CHECK_INTERVAL, LastReconcile, SteadyNetwork, steady_network
 from ccf_operator.kube.watch_cache import CachedReads
-from ccf_operator.model import labels, tracing
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.model import labels
+from ccf_operator.runtime import tracing
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 LISTS_COMPLETE_AFTER, LISTS_TIMEOUT = 0.5, 30.0
 """Two durations in seconds for `wait_for_lists`.

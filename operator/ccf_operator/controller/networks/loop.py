@@ -28,8 +28,8 @@ from ccf_operator.kube import request_queue
 from ccf_operator.kube.errors import KubeError, NotServed, retry_after
 from ccf_operator.kube.request_queue import Priority
 from ccf_operator.kube.watch_cache import CachedReads
-from ccf_operator.model import logs, tracing
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.runtime import logs, tracing
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 FAILURES_BEFORE_EVENT = 3
 """Consecutive failed reconciles before an Event reports them. A transient error does not need an Event."""

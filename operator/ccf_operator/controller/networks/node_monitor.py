@@ -21,8 +21,8 @@ from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.controller.observe.observer import Clock, now
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model import names
-from ccf_operator.model.cancellation import cancel_and_wait
 from ccf_operator.model.txid import TxID
+from ccf_operator.runtime.cancellation import cancel_and_wait
 
 INTERVAL = (3.0, 4.0)
 """The range of seconds between two polls of a node. The interval is random, to spread the polls of many networks.

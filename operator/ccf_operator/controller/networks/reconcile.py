@@ -34,7 +34,8 @@ from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.gateway import Outcome as WriteOutcome
-from ccf_operator.model import labels, logs, tracing
+from ccf_operator.model import labels
+from ccf_operator.runtime import logs, tracing
 
 _log = logs.get(__name__)
 

@@ -14,7 +14,7 @@ from ccf_operator.controller.network_object import status_json
 from ccf_operator.controller.networks.dropped_status_fields import Status, StatusPersistence
 from ccf_operator.kube.errors import Conflict
 from ccf_operator.kube.gateway import Gateway, Raw
-from ccf_operator.model import logs
+from ccf_operator.runtime import logs
 
 _MAX_SWAPS = 20
 """The maximum number of tries for a status write that conflicts only with changes that no decision reads."""

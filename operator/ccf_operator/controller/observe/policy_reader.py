@@ -10,12 +10,12 @@ from ccf_operator.contract.layout import POLICY_FILE
 from ccf_operator.domain.observation import PolicyInputs
 from ccf_operator.domain.security_policy import needed_host_data, resolve_policy, with_host_data
 from ccf_operator.domain.spec_references import config_map_data
+from ccf_operator.inputs.security_policy import host_data_of
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.ownership import owner_uid
 from ccf_operator.kube.watch_cache import CachedReads
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.model.security_policy import host_data_of
 
 
 async def read_policies(

@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.observation import OperatorView
-from ccf_operator.model import logs
+from ccf_operator.runtime import logs
 
 REMEMBERED = timedelta(seconds=60)
 """How long a network's counts are kept after its last reconcile."""

@@ -12,9 +12,9 @@ from ccf_operator.controller.replicas.election import Election, LeaseTimes, Leas
 from ccf_operator.kube.errors import Conflict, KubeError
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.micro_time import micro_time
-from ccf_operator.model import logs
-from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.runtime import logs
+from ccf_operator.runtime.cancellation import cancel_and_wait
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 REQUEST_TIMEOUT = 12.0
 """Seconds to wait for one request. The gateway's timeout is shorter, but it excludes the time in the request queue."""

@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ccf_operator.model import logs
+from ccf_operator.runtime import logs
 
 _log = logs.get(__name__)
 

@@ -18,10 +18,10 @@ from typing import Any
 import kopf
 
 from ccf_operator.kube.definitions import Definitions
-from ccf_operator.model import logs
 from ccf_operator.model.backoff import Backoff
-from ccf_operator.model.cancellation import cancel_and_wait
-from ccf_operator.model.interruptible_sleep import interruptible_sleep
+from ccf_operator.runtime import logs
+from ccf_operator.runtime.cancellation import cancel_and_wait
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 
 RESTART_BACKOFF = Backoff(1.0, 30.0)
 """Seconds before kopf is restarted after a failure."""

@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ccf_operator.ccf.governance.cose import decode
-from ccf_operator.model.limits import CBOR_DEPTH, CBOR_VALUES, LimitExceeded
+from ccf_operator.inputs.limits import CBOR_DEPTH, CBOR_VALUES, LimitExceeded
 
 SCALARS = st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.binary() | st.text("aé")
 VALUES = st.recursive(SCALARS, lambda inner: st.lists(inner) | st.dictionaries(st.integers(), inner), max_leaves=10)

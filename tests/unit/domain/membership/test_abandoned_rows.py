@@ -8,7 +8,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.node_responses import NodeRow
-from ccf_operator.cli.node_changes import node_changes, row_removals
+from ccf_operator.cli.governance.node_changes import node_changes, row_removals
 from ccf_operator.domain.membership.abandoned_rows import ROWS_WORTH_A_VOTE, abandoned_rows
 from ccf_operator.domain.presentation.service_summary import ask_to_remove_rows
 from ccf_operator.domain.steps.scaling import ensure_nodes

@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.ccf.node_responses import Ack, NodeRow
-from ccf_operator.cli.node_changes import node_changes
+from ccf_operator.cli.governance.node_changes import node_changes
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.nodes.ownership import is_own_node
 from ccf_operator.domain.presentation.service_summary import nodes_silent

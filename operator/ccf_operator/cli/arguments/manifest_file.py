@@ -1,0 +1,97 @@
+"""Reads a Kubernetes manifest in YAML or JSON, with the values that kubectl would send for it."""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, ClassVar
+
+import yaml
+
+from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput, parse_json
+
+_STRINGS_FOR_KUBECTL = ("tag:yaml.org,2002:timestamp", "tag:yaml.org,2002:value")
+_BASE_60 = re.compile(r"[-+]?[0-9][0-9_]*(:[0-5]?[0-9])+(\.[0-9_]*)?\Z")
+
+
+class _Loader(yaml.SafeLoader):
+    """Keeps `2024-01-01`, `12:30` and `=` as strings, as kubectl does."""
+
+    yaml_implicit_resolvers: ClassVar[dict[Any, Any]] = {  # type: ignore[misc]
+        first: [("tag:yaml.org,2002:str", _BASE_60), *(one for one in known if one[0] not in _STRINGS_FOR_KUBECTL)]
+        for first, known in yaml.SafeLoader.yaml_implicit_resolvers.items()
+    }
+
+
+def read_objects(file: Path) -> list[dict[str, Any]]:
+    """Return the objects in a manifest, including the items of a List. They contain only JSON values.
+
+    Raises Failure if the file is invalid.
+    """
+    name = name_of(file)
+    text = read_text(file, "the manifest", limits.MANIFEST)
+    with refusing_bad_input():
+        documents = _documents(text, name)
+    objects = []
+    for document in documents:
+        items = document.get("items") if isinstance(document, dict) else None
+        objects += items if isinstance(items, list) else [document]
+    return [one for one in objects if isinstance(one, dict)]
+
+
+def _documents(text: str, name: str) -> list[Any]:
+    if text.lstrip().startswith("{"):
+        with suppress(BadInput):  # YAML can start with a brace, too
+            return [parse_json(text, name)]
+    try:
+        _check_size(text, name)
+        documents: list[Any] = json.loads(json.dumps(list(yaml.load_all(text, _Loader)), allow_nan=False))
+    except yaml.MarkedYAMLError as error:
+        mark = error.problem_mark
+        where = f" at line {mark.line + 1}, column {mark.column + 1}" if mark is not None else ""
+        problem = f"{name} is not valid YAML{where}: {error.problem}"
+        raise Failure(Exit.USAGE, problem, "Correct the syntax at that position. Indent with spaces") from None
+    except yaml.reader.ReaderError as error:
+        line = text.count("\n", 0, error.position) + 1
+        raise Failure(Exit.USAGE, f"{name} has a control character in line {line}", "Remove the character") from None
+    except limits.LimitExceeded:
+        raise
+    except (ValueError, TypeError, LookupError, AttributeError):  # PyYAML raises all of these for a wrong tag
+        problem = f"{name} contains a value that JSON cannot represent, such as .nan or a value with a !! tag"
+        raise Failure(Exit.USAGE, problem, "Write the value as a quoted string") from None
+    return documents
+
+
+def _check_size(text: str, name: str) -> None:
+    """Raise LimitExceeded if the YAML is past a limit once its aliases are expanded. Nothing is built yet."""
+    values = characters = 0
+    anchors: dict[str | None, tuple[int, int, int]] = {}  # values, characters and depth of each anchored value
+    parents: list[tuple[str | None, int, int]] = []  # the anchor of each open collection, and the counts at its start
+    depths = [0]  # the depth of the deepest child so far, for the document and for each open collection
+    for event in yaml.parse(text, _Loader):
+        depth = 0
+        if isinstance(event, yaml.CollectionStartEvent):
+            parents.append((event.anchor, values, characters))
+            depths.append(0)
+            values += 1
+        elif isinstance(event, yaml.CollectionEndEvent):
+            anchor, values_before, characters_before = parents.pop()
+            depth = depths.pop() + 1
+            anchors[anchor] = values - values_before, characters - characters_before, depth
+        elif isinstance(event, yaml.ScalarEvent):
+            values, characters = values + 1, characters + len(event.value)
+            anchors[event.anchor] = 1, len(event.value), 0
+        elif isinstance(event, yaml.AliasEvent):
+            if any(event.anchor == parent for parent, _, _ in parents):
+                raise limits.JSON_DEPTH.exceeded(name)  # the value contains itself
+            more_values, more_characters, depth = anchors.get(event.anchor, (1, 0, 0))
+            values, characters = values + more_values, characters + more_characters
+        depths[-1] = max(depths[-1], depth)
+        limits.JSON_DEPTH.check(len(parents) + depth, name)
+        limits.MANIFEST_VALUES.check(values, name)
+        limits.MANIFEST.check(characters, name)

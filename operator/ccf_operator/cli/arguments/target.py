@@ -1,0 +1,59 @@
+"""Defines how a member names a service: as a CCFNetwork in a cluster, or with --url."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model.command_lines import plugin_command
+
+FIND_NODE_IDS = "Ask the cluster administrator for the IDs. They are in status.nodes of the CCFNetwork."
+
+
+@dataclass(frozen=True)
+class Target:
+    """Holds the service that a command line names. `name` can be None only if `url` is set.
+
+    With `url`, no status shows which nodes the operator created or which have terminated. The member names them
+    instead, in `trust` and `remove`.
+    """
+
+    kubectl: Kubectl
+    name: str | None
+    url: str | None = None
+    trust: frozenset[str] = frozenset()
+    remove: frozenset[str] = frozenset()
+
+    @property
+    def label(self) -> str:
+        """Return the name of the network, or else the URL."""
+        return self.name or self.url or ""
+
+    def command(self, verb: str, *arguments: str) -> str:
+        """Return a plugin command for the same service. `verb` can include a group, as in `prepare open`."""
+        words = [*verb.split(), *([self.name] if self.name else []), *arguments]
+        if self.url is None:
+            return plugin_command(*words)
+        return shlex.join(["kubectl-ccf", *words, "--url", self.url])  # kubectl may not be installed
+
+    def with_nodes(self, trust: Sequence[str] | None, remove: Sequence[str] | None = None) -> Target:
+        """Add the values of --trust-node and --remove-node. Raises Failure if they are invalid."""
+        trusted, removed = self._node_ids("--trust-node", trust), self._node_ids("--remove-node", remove)
+        if both := trusted & removed:
+            raise Failure(Exit.USAGE, f"You cannot both trust and remove node {min(both)}.", FIND_NODE_IDS)
+        return replace(self, trust=trusted, remove=removed)
+
+    def _node_ids(self, flag: str, values: Sequence[str] | None) -> frozenset[str]:
+        if values and self.url is None:
+            why = f"{flag} requires --url. With cluster access, the plugin takes the nodes from the network's status."
+            raise Failure(Exit.USAGE, why, f"Omit {flag}.")
+        for value in values or ():
+            # Anyone can generate a key whose ID starts with a given short prefix.
+            if not re.fullmatch("[0-9a-fA-F]{64}", value):
+                why = f"{flag} requires all 64 hexadecimal digits of a node ID, not {value!r}."
+                raise Failure(Exit.USAGE, why, FIND_NODE_IDS)
+        return frozenset(value.lower() for value in values or ())

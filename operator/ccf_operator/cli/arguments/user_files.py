@@ -1,0 +1,59 @@
+"""Reads the files that a command line names, within the size limits. `-` stands for the standard input."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput, decode_text, too_large
+from ccf_operator.member import credentials
+
+
+@contextmanager
+def refusing_bad_input() -> Iterator[None]:
+    """Convert a BadInput or LimitExceeded that is raised inside the context into a Failure (USAGE)."""
+    try:
+        yield
+    except (BadInput, limits.LimitExceeded) as error:
+        bad = error if isinstance(error, BadInput) else too_large(error)
+        raise Failure(Exit.USAGE, bad.problem, bad.fix) from None
+
+
+def name_of(file: Path) -> str:
+    """Return the name of a file for use in messages: its path, or "The standard input" for `-`."""
+    return "The standard input" if str(file) == "-" else str(file)
+
+
+def read_bytes(file: Path, what: str, limit: limits.Limit = limits.KEY_FILE, fix: str | None = None) -> bytes:
+    """Return the content of a file, or of the standard input for `-`.
+
+    Raises Failure if the file cannot be read or exceeds `limit`. `what` describes the file in the error message, such
+    as "the signature". `fix` replaces the default advice for a file that cannot be read.
+    """
+    try:
+        with refusing_bad_input():
+            if str(file) != "-":
+                return limits.read_file(file, limit)
+            return limits.read_stream(sys.stdin.buffer, limit, name_of(file)) if sys.stdin is not None else b""
+    except OSError as error:
+        problem = f"Cannot read {what} from {file}: {error.strerror}"
+        raise Failure(Exit.NOT_FOUND, problem, fix or f"Check the path of {what}") from error
+
+
+def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None) -> str:
+    """Return the text of a file, which must not be empty. Raises Failure if the file is invalid."""
+    with refusing_bad_input():
+        text = decode_text(read_bytes(file, what, limit, fix), name_of(file))
+    if not text.strip():
+        raise Failure(Exit.USAGE, f"{name_of(file)} is empty", f"Provide a file that contains {what}")
+    return text
+
+
+def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
+    """Call `credentials.decode_binary`, but raise Failure for invalid JSON."""
+    with refusing_bad_input():
+        return credentials.decode_binary(raw, name, fits)

@@ -1,0 +1,1 @@
+"""Reads and changes Kubernetes objects through kubectl, and connects to pods."""

@@ -1,0 +1,172 @@
+"""Builds CCFRecoveryDecision objects.
+
+Each function checks that its decision is possible in the network's current state, and selects the token that the
+decision must carry.
+
+A token is a string from the network's status that identifies the situation that is being decided. The operator applies
+a decision only if its token is still current.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
+from ccf_operator.api.decision import Action
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.formatting import sentence
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
+
+
+@dataclass(frozen=True)
+class Decision:
+    """Holds an administrator's decision about a recovery."""
+
+    action: Action
+    token: str
+    volume: str | None = None
+    reason: str | None = None
+
+
+def manifest(network: Network, decision: Decision) -> dict[str, Any]:
+    """Return the CCFRecoveryDecision manifest for a decision."""
+    spec = {"network": network.name, "token": decision.token, "action": decision.action.value}
+    if decision.volume is not None:
+        spec["volume"] = decision.volume
+    if decision.reason is not None:
+        spec["reason"] = decision.reason
+    return {
+        "apiVersion": labels.API_VERSION,
+        "kind": labels.DECISION_KIND,
+        "metadata": {
+            "generateName": f"{network.name}-{decision.action.value.lower()}-",
+            "namespace": network.namespace,
+        },
+        "spec": spec,
+    }
+
+
+def approve_decision(network: Network, reason: str | None) -> Decision:
+    """Build the decision that approves a recovery despite possible data loss.
+
+    Raises Failure (NOT_NOW) if no recovery is waiting for approval.
+    """
+    attempt = network.status.attempt
+    if attempt is None or not _waits_for_approval(attempt):
+        raise Failure(
+            Exit.NOT_NOW,
+            f"No recovery is waiting for approval. The network is in phase {network.status.phase.value}.",
+            _see_plan(network.name),
+        )
+    return Decision(Action.APPROVE, attempt.token, reason=reason)
+
+
+def _see_plan(network: str) -> str:
+    return f"To see what the operator is doing, run: {plugin_command('recovery', 'plan', network)}"
+
+
+def _waits_for_approval(attempt: Attempt) -> bool:
+    return attempt.phase is AttemptPhase.AWAITING_APPROVAL or attempt.reason is Reason.TWO_SERVICES
+
+
+def volume_decision(network: Network, action: Action, volume: str, reason: str | None) -> Decision:
+    """Build the decision that pins a volume (recovers from it) or excludes it, depending on `action`.
+
+    Raises Failure if no attempt is in progress, or if the volume is not part of the attempt.
+    """
+    attempt = network.status.attempt
+    token = _attempt_token(network.status, network.name)
+    assert attempt is not None
+    candidates = [candidate.volume for candidate in attempt.candidates]
+    if volume not in candidates:
+        raise Failure(
+            Exit.NOT_FOUND,
+            f"Volume {volume} is not part of recovery attempt {attempt.number}.",
+            f"Specify one of these volumes: {', '.join(candidates)}",
+        )
+    return Decision(action, token, volume, reason)
+
+
+def abort_decision(network: Network, reason: str | None) -> Decision:
+    """Build the decision that aborts the current attempt, or cancels a recovery that an administrator requested.
+
+    Raises Failure (NOT_NOW) if there is neither, or while the operator terminates the nodes for the requested recovery.
+    """
+    if (start := network.status.start) is not None:
+        if start.ending_since is not None:
+            raise Failure(
+                Exit.NOT_NOW,
+                f"The operator is already terminating the nodes for decision {start.decision}. This cannot be undone.",
+                f"You can abort attempt {start.attempt} after it starts. To watch for it, run: "
+                f"{plugin_command('status', network.name, '--watch')}",
+            )
+        return Decision(Action.ABORT, start.token, reason=reason)
+    return Decision(Action.ABORT, _attempt_token(network.status, network.name), reason=reason)
+
+
+def resume_decision(network: Network, reason: str | None) -> Decision:
+    """Build the decision that resumes recovery after an aborted attempt. Raises Failure unless recovery is paused."""
+    if network.status.paused is None:
+        raise Failure(Exit.NOT_NOW, "Recovery is not paused.", _see_plan(network.name))
+    return Decision(Action.RESUME, network.status.paused.token, reason=reason)
+
+
+def start_decision(network: Network, reason: str | None) -> Decision:
+    """Build the decision that starts a recovery now, even if the nodes are running.
+
+    Raises Failure (NOT_NOW) if a recovery has already started, or if the service has never been open.
+    """
+    status = network.status
+    if status.recovery_token is not None:
+        return Decision(Action.START, status.recovery_token, reason=reason)
+    if status.attempt is not None:
+        why = f"Recovery attempt {status.attempt.number} is already in progress."
+    elif status.start is not None:
+        why = f"Decision {status.start.decision} has already started recovery attempt {status.start.attempt}."
+    else:
+        why = "The service has never been open, so there is nothing to recover."
+    raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
+
+
+def adopt_decision(network: Network, volume: str | None, reason: str | None) -> Decision:
+    """Build the decision that recovers the service from the volumes of a previous network with the same name.
+
+    `volume` selects the service if the volumes hold several. Raises Failure (NOT_NOW) if they cannot be adopted now.
+    """
+    return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
+
+
+def ignore_decision(network: Network, reason: str | None) -> Decision:
+    """Build the decision that starts a new service and ignores the volumes of a previous network with the same name.
+
+    Raises Failure (NOT_NOW) if the operator is not waiting for a decision about such volumes.
+    """
+    return Decision(Action.IGNORE, _orphaned_volumes_token(network), reason=reason)
+
+
+def _orphaned_volumes_token(network: Network) -> str:
+    found = network.status.orphaned_volumes
+    if found is None:
+        raise Failure(
+            Exit.NOT_NOW,
+            "No volumes from a previous network with this name are waiting for a decision.",
+            f"To see the state of the network, run: {plugin_command('status', network.name)}",
+        )
+    if found.token is None:
+        raise Failure(Exit.NOT_NOW, "You cannot adopt or ignore the volumes yet.", sentence(network.status.next_step))
+    return found.token
+
+
+def _attempt_token(status: NetworkStatus, name: str) -> str:
+    if status.attempt is None:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"No recovery is in progress. The network is in phase {status.phase.value}.",
+            _see_plan(name),
+        )
+    return status.attempt.token

@@ -1,0 +1,115 @@
+"""Loads a network from Kubernetes: the CCFNetwork object and its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ccf_operator.api.compatibility import from_stored
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
+from ccf_operator.cli.cluster.tolerant_reading import read_status
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.pod_address import pod_address
+
+
+@dataclass(frozen=True)
+class Pod:
+    """Describes a pod that has the network's label and is in its namespace."""
+
+    name: str
+    uid: str
+    ip: str | None
+    machine: str | None
+    running: bool
+    helper_for: str | None = None
+    """The UID of the CCFNetwork that owns this pod, if the operator created it as a helper pod. Otherwise None."""
+
+
+@dataclass(frozen=True)
+class Network:
+    """Holds a CCFNetwork and all pods that have its label, including pods that the operator did not create."""
+
+    name: str
+    namespace: str
+    uid: str
+    spec: Mapping[str, Any]
+    status: NetworkStatus
+    pods: Mapping[str, Pod] = field(default_factory=dict)
+
+    @property
+    def foreign_pods(self) -> list[Pod]:
+        """Return the pods that have the network's label but that the operator did not create."""
+        ours = {record.name: record.pod_uid if record.has_own_pod else None for record in self.status.nodes}
+        others = [p for p in self.pods.values() if p.name not in ours or ours[p.name] not in (None, p.uid)]
+        return [p for p in others if p.helper_for != self.uid]
+
+
+async def load(kubectl: Kubectl, name: str) -> Network:
+    """Load the network with this name. Raises Failure if it does not exist or cannot be read."""
+    try:
+        raw = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name)
+        if raw is None:
+            where = f"namespace {kubectl.namespace}" if kubectl.namespace else "the current namespace"
+            raise Failure(
+                Exit.NOT_FOUND,
+                f"CCFNetwork {name!r} does not exist in {where}.",
+                "Check the name and --namespace. To list all networks, run: kubectl get ccf --all-namespaces",
+            )
+        pods = await kubectl.within(raw["metadata"]["namespace"]).list("pods", f"{labels.NETWORK}={name}")
+    except KubectlFailed as error:
+        raise cluster_failure(error) from error
+    return from_objects(raw, pods)
+
+
+async def with_pod(kubectl: Kubectl, network: Network, name: str) -> Network:
+    """Add the pod that the user named to the network, regardless of its labels. Raises Failure if it is missing."""
+    if name in network.pods:
+        return network
+    try:
+        raw = await kubectl.within(network.namespace).get("pod", name)
+    except KubectlFailed as error:
+        raise cluster_failure(error) from error
+    if raw is None:
+        raise Failure(
+            Exit.NOT_FOUND,
+            f"Pod {name!r} does not exist in namespace {network.namespace}.",
+            f"To list the nodes, run: {plugin_command('status', network.name)}",
+        )
+    return replace(network, pods={**network.pods, name: _pod(raw)})
+
+
+def from_objects(raw: Object, pods: list[Object]) -> Network:
+    """Build a Network from a CCFNetwork object and its pods. Raises Failure if the status is malformed."""
+    metadata = raw["metadata"]
+    status = read_status(NetworkStatus, from_stored(raw.get("status") or {}), metadata["name"])
+    return Network(
+        metadata["name"],
+        metadata["namespace"],
+        metadata["uid"],
+        raw.get("spec") or {},
+        status,
+        {pod["metadata"]["name"]: _pod(pod) for pod in pods},
+    )
+
+
+def _pod(raw: Object) -> Pod:
+    status = raw.get("status") or {}
+    return Pod(
+        raw["metadata"]["name"],
+        raw["metadata"]["uid"],
+        pod_address(status),
+        (raw.get("spec") or {}).get("nodeName"),
+        status.get("phase") == "Running" and labels.STAGING not in (raw["metadata"].get("labels") or {}),
+        _helped_network(raw["metadata"]),
+    )
+
+
+def _helped_network(metadata: Object) -> str | None:
+    found = metadata.get("labels") or {}
+    is_helper = found.get(labels.ROLE) in labels.READERS or labels.STAGING in found
+    owner = next((one for one in metadata.get("ownerReferences") or [] if one.get("controller")), None)
+    return str(owner["uid"]) if owner is not None and is_helper else None

@@ -1,0 +1,1 @@
+"""Formats values and writes the output of every command."""

@@ -1,0 +1,1 @@
+"""Builds, checks and signs the messages that members send."""

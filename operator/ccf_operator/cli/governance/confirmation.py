@@ -1,0 +1,81 @@
+"""Shows a member the service and the message to sign, prompts for confirmation, and sends the signed message."""
+
+from __future__ import annotations
+
+import sys
+
+import typer
+from rich.console import Console
+from rich.text import Text
+
+from ccf_operator.ccf.governance.gov_api import Member
+from ccf_operator.ccf.governance.messages import Message, MessageType, Request
+from ccf_operator.cli.display.output import checks, labelled_values, marked, print_sections, titled
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.signing import SigningRequest, SigningResult, follow_up, outcome
+from ccf_operator.cli.sessions.service import ServiceFinding
+from ccf_operator.cli.sessions.session import Session
+
+
+def show_service(out: Console, session: Session) -> None:
+    """Show the service's identities and the results of the safety checks. Raises Failure (UNSAFE) if a check failed."""
+    print_sections(out, titled("Service", labelled_values(session.access.describe(session))), checks(session.checks))
+    session.require_safe()
+
+
+def show_service_summary(out: Console, session: Session) -> None:
+    """Show one line if the service is open and passed all checks. Otherwise, show the details.
+
+    Raises Failure (UNSAFE) after showing the details if a check failed.
+    """
+    if not session.access.is_open or any(one.finding is not ServiceFinding.GOOD for one in session.checks):
+        show_service(out, session)
+    else:
+        out.print(Text.assemble(("✓ ", "good"), f"Node {session.node} belongs to the expected service."))
+        out.print()
+
+
+def show_request(out: Console, signing: SigningRequest, member: str) -> None:
+    """Describe the messages that the member is about to sign."""
+    lines = [marked("-", line) for line in signing.lines]
+    print_sections(out, titled(signing.title, *lines, Text(f"Signer: member {member[:8]}…", style="dim")))
+
+
+def confirm(question: str, otherwise: str, *, skip_prompt: bool) -> None:
+    """Prompt for confirmation unless `skip_prompt` is set.
+
+    Raises Failure (DECLINED) if there is no terminal, or with the message `otherwise` if the user declines.
+    """
+    if skip_prompt:
+        return
+    if not sys.stdin.isatty():
+        raise Failure(
+            Exit.DECLINED,
+            "The plugin cannot prompt for confirmation because the standard input is not a terminal.",
+            "Review the output above, then run the command again with --yes.",
+        )
+    if not typer.confirm(question, default=False, err=True):
+        raise Failure(Exit.DECLINED, otherwise, "Run the command again when you are ready.")
+
+
+async def sign_and_send(out: Console, session: Session, member: Member, signing: SigningRequest) -> list[SigningResult]:
+    """Sign and send the request and its follow-up message, if it has one. Raises Failure if either fails."""
+    first = await deliver(out, session, member.member_id, signing.request, member.sign(signing.request))
+    second = follow_up(signing.then, member.member_id, first.answer.body, session.now())
+    if second is None:
+        return [first]
+    return [first, await deliver(out, session, member.member_id, second, member.sign(second))]
+
+
+async def deliver(out: Console, session: Session, member: str, request: Request, message: Message) -> SigningResult:
+    """Send a signed message, wait until it is committed, and print the result. Raises Failure if that fails.
+
+    The function does not wait after a recovery share. A share can start the recovery of the private ledger, which
+    suspends commits (CCF facts §8.2).
+    """
+    is_share = request.type is MessageType.RECOVERY_SHARE
+    answer = await (session.send(message) if is_share else session.post(message))
+    out.print(Text.assemble(("✓ ", "good"), outcome(request, answer.body)), soft_wrap=True)
+    if is_share and answer.body is not None:
+        await session.access.report_share(out, session, answer.body, member)
+    return SigningResult(request, answer)

@@ -1,0 +1,317 @@
+"""Builds and checks the governance messages that members sign, each with a description for the member to review.
+
+This module signs nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from ccf_operator.ccf.governance import gov_api, messages
+from ccf_operator.ccf.governance.action_descriptions import describe_actions
+from ccf_operator.ccf.governance.actions import ActionName
+from ccf_operator.ccf.governance.equivalence import are_equivalent
+from ccf_operator.ccf.governance.messages import Action, MessageType, Request
+from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, parse_proposals
+from ccf_operator.ccf.governance.state import MemberState, ProposalRow
+from ccf_operator.ccf.node_responses import NodeRow
+from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
+from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.proposal_check import opening_problem
+from ccf_operator.cli.governance.signing import SigningRequest, Then
+from ccf_operator.cli.sessions.member_checks import require_known_share
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.member.responses import parse_encrypted_share
+from ccf_operator.model.plurals import counted
+
+_TITLE = "You are about to sign"
+
+
+@dataclass(frozen=True)
+class Proposed:
+    """Holds a proposal as the service reports it."""
+
+    proposal_id: str
+    proposer: str
+    state: str
+    ballots: int
+    actions: tuple[Action, ...]
+
+
+async def proposals(session: Session) -> list[Proposed]:
+    """Return all proposals that the service still stores."""
+    listed = await session.read("/gov/members/proposals", parse_proposals)
+    return list(await asyncio.gather(*(_proposed(session, one) for one in listed)))
+
+
+async def proposal(session: Session, proposal_id: str) -> Proposed:
+    """Return the proposal whose ID starts with this prefix. Raises Failure unless exactly one matches."""
+    found = [one for one in await proposals(session) if one.proposal_id.startswith(proposal_id)]
+    if len(found) == 1:
+        return found[0]
+    raise Failure(
+        Exit.NOT_FOUND,
+        f"{'No' if not found else 'More than one'} proposal has an ID that starts with {proposal_id}.",
+        f"To list the proposals, run: {session.access.command('proposals')}",
+    )
+
+
+async def _proposed(session: Session, one: ProposalRow) -> Proposed:
+    actions = await session.read(f"/gov/members/proposals/{one.proposal_id}/actions", parse_actions)
+    return Proposed(one.proposal_id, one.proposer_id, one.state, one.ballots, actions)
+
+
+async def require_member(session: Session, member: str, *states: str) -> MemberState:
+    """Return the member's record. Raises Failure if the member is unknown or is not in one of these states."""
+    members = await session.read("/gov/service/members", parse_members)
+    found = next((one for one in members if one.member_id == member), None)
+    if found is None:
+        raise Failure(
+            Exit.REFUSED,
+            f"The service has no member with this certificate (member ID {member[:8]}…).",
+            f"Check --cert. To list the members, run: {session.access.command('members')}",
+        )
+    if found.status not in states:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"Your member status is {found.status}, but this command requires {' or '.join(states)}.",
+            f"Acknowledge the service state first: {session.access.command('ack')}",
+        )
+    return found
+
+
+def acknowledge(session: Session, member: str) -> SigningRequest:
+    """Build the request that makes a member active."""
+    return SigningRequest(
+        _TITLE,
+        (
+            "A request for the digest of the current service state",
+            "An acknowledgement of that digest, which confirms that you have seen the service and activates you",
+        ),
+        messages.state_digest_update(member, session.now()),
+        Then.ACKNOWLEDGE,
+    )
+
+
+async def open_service(session: Session, member: str) -> SigningRequest | str:
+    """Build a proposal to open the service, or a vote for an existing one.
+
+    Return a message if there is nothing to sign. Raises Failure if the member is not active or a check fails.
+    """
+    status = (await session.get("/node/network"))["service_status"]
+    if status == ServiceState.OPEN:
+        return "The service is already open."
+    if status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
+        return (
+            "The members have already accepted the recovered service. Next, submit your recovery share: "
+            f"{session.access.command('submit-share')}"
+        )
+    await require_member(session, member, MemberStatus.ACTIVE)
+    return await propose_or_vote(session, [await _opening(session)], member)
+
+
+async def propose_or_vote(session: Session, actions: Sequence[Action], member: str) -> SigningRequest | str:
+    """Build a vote for an open proposal with the same actions, or a new proposal if there is none.
+
+    Return a message if the member has already voted. Submitting the same actions again would create a second proposal.
+    """
+    for one in await proposals(session):
+        if one.state == VotingState.OPEN and are_equivalent(one.actions, actions):
+            if await session.find(f"/gov/members/proposals/{one.proposal_id}/ballots/{member}") is not None:
+                return f"You have already voted on proposal {one.proposal_id[:8]}…. It is waiting for other members."
+            return vote(session, one, member, messages.YES, "A vote for")
+    return propose_actions(session, actions)
+
+
+def renewal(session: Session, days: int | None) -> list[Action]:
+    """Return the actions that renew the certificates of the service and all nodes.
+
+    The certificates are valid from the start of yesterday (UTC), which allows for clock skew.
+    """
+    since = gov_api.since_yesterday(session.now())
+    return [
+        gov_api.set_service_certificate_validity(since, days),
+        gov_api.set_all_nodes_certificate_validity(since, days),
+    ]
+
+
+async def node_rows(session: Session) -> tuple[NodeRow, ...]:
+    """Return the service's table of nodes. Raises Failure if it cannot be read."""
+    try:
+        return parse_nodes(await session.get("/node/network/nodes"))
+    except Unreadable as error:
+        raise Failure(Exit.UNREACHABLE, f"The node table cannot be read: {error}", "Check the CCF version.") from error
+
+
+async def _opening(session: Session) -> Action:
+    """Return the action that opens exactly the service that was checked.
+
+    Both certificates are read from the node. CCF compares them as text, and a renewal changes the text (CCF facts
+    §8.8).
+    """
+    following = (await session.get("/node/network"))["service_certificate"]
+    previous = None
+    if session.expected.recovered_from is not None:
+        previous = (await session.get("/node/service/previous_identity"))["previous_service_identity"]
+    action = gov_api.transition_service_to_open(following, previous)
+    if problem := opening_problem([action], session.expected):
+        raise Failure(Exit.UNSAFE, problem, "Do not sign anything. Notify the cluster administrator.")
+    return action
+
+
+def propose_actions(session: Session, actions: Sequence[Action]) -> SigningRequest:
+    """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node."""
+    _check_preconditions(session, actions)
+    if problem := session.access.proposal_problem(actions, session.expected):
+        right = (
+            "Do not submit this proposal. Use the commands that propose what the operator expects:\n"
+            f"  {session.access.command('open')}\n  {session.access.command('trust')}"
+        )
+        raise Failure(Exit.UNSAFE, problem, right)
+    first, *others = describe_actions(actions, session.access.node_names) or ["do nothing"]
+    return SigningRequest(
+        _TITLE,
+        (
+            f"A proposal to {first}",
+            *(f"In the same proposal: {line}" for line in others),
+            "Your vote for the proposal, if it is still open after you submit it",
+        ),
+        messages.proposal(actions, session.now()),
+        Then.VOTE_YES,
+    )
+
+
+def vote(session: Session, one: Proposed, member: str, source: str, words: str) -> SigningRequest:
+    """Build the request for a ballot on a proposal.
+
+    `source` is the JavaScript of the ballot, and `words` describes it to the member, such as "A vote for".
+
+    Raises Failure if the proposal is not open. Unless the ballot is a vote against, it also raises Failure if the
+    proposal opens a fork, opens the service before the operator is ready, or trusts a node that is unknown to the
+    operator or cannot join.
+    """
+    if one.state != VotingState.OPEN:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"Proposal {one.proposal_id[:8]}… is {one.state}, so it accepts no more ballots.",
+            f"To list the open proposals, run: {session.access.command('proposals')}",
+        )
+    if source != messages.NO:
+        _check_preconditions(session, one.actions)
+    problem = session.access.proposal_problem(one.actions, session.expected)
+    if problem and source != messages.NO:
+        raise Failure(
+            Exit.UNSAFE,
+            f"Proposal {one.proposal_id[:8]}… is unsafe. {problem}",
+            "Do not vote for it. Warn the other members.",
+        )
+    proposer = session.access.node_names.get(one.proposer, f"member {one.proposer[:8]}…")
+    which = f"proposal {one.proposal_id[:8]}… from {proposer} ({counted(one.ballots, 'ballot')} so far)"
+    lines = (f"{words} {which}, which has these actions:", *describe_actions(one.actions, session.access.node_names))
+    return SigningRequest(_TITLE, lines, messages.ballot(member, one.proposal_id, source, session.now()))
+
+
+async def supported_actions(session: Session, request: Request) -> Sequence[Action]:
+    """Return the actions that a message proposes or may vote for.
+
+    The result is empty for a vote against and for other message types. Raises Failure if the proposal cannot be read.
+    """
+    if request.type is MessageType.PROPOSAL:
+        return list(json.loads(request.payload)["actions"])
+    if request.type is MessageType.BALLOT and not is_vote_against(request):
+        return (await proposal(session, request.proposal_id or "")).actions
+    return []
+
+
+def opens_service(actions: Iterable[Action]) -> bool:
+    """Return whether one of the actions opens a service."""
+    return any(action["name"] == ActionName.TRANSITION_SERVICE_TO_OPEN for action in actions)
+
+
+def is_vote_against(request: Request) -> bool:
+    """Return whether a message is the plain ballot against a proposal. Any other ballot could be in favor."""
+    return request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] == messages.NO
+
+
+def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
+    """Repeat the safety checks for the `supported_actions` of a message that was prepared earlier.
+
+    The operator may have selected another service since then, or a joiner may have terminated. Raises Failure if a
+    check fails.
+    """
+    _check_preconditions(session, actions)
+    if problem := session.access.proposal_problem(actions, session.expected):
+        raise Failure(
+            Exit.UNSAFE,
+            problem,
+            "The network has changed since the message was prepared. Start again with a new message.",
+        )
+
+
+def _check_preconditions(session: Session, actions: Sequence[Action]) -> None:
+    if opens_service(actions):
+        session.access.require_members_requested()
+    session.access.require_viable_joiners(actions)
+
+
+def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
+    """Build the withdrawal of a proposal. Raises Failure if another member proposed it."""
+    if one.proposer != member:
+        raise Failure(
+            Exit.REFUSED,
+            f"You cannot withdraw proposal {one.proposal_id[:8]}… because member {one.proposer[:8]}… submitted it.",
+            f"To vote against it, run: {session.access.command('vote', one.proposal_id[:8], 'no')}",
+        )
+    lines = (
+        "The withdrawal of your proposal, which has these actions:",
+        *describe_actions(one.actions, session.access.node_names),
+    )
+    return SigningRequest(_TITLE, lines, messages.withdrawal(one.proposal_id, session.now()))
+
+
+async def encrypted_share(session: Session, member: str) -> bytes:
+    """Return the member's encrypted recovery share. Raises Failure if there is none, or it must not be decrypted."""
+    path = f"/gov/recovery/encrypted-shares/{member}"
+    if await session.find(path) is None:
+        raise Failure(
+            Exit.REFUSED,
+            f"The service has no recovery share for member {member[:8]}….",
+            "Check --cert. Only recovery members, who have registered an encryption key, have a share.",
+        )
+    encrypted = await session.read(path, parse_encrypted_share)
+    require_known_share(session, encrypted)
+    return encrypted
+
+
+async def check_shares_needed(session: Session) -> str | None:
+    """Return None if the service is waiting for shares, or a message if it no longer needs them.
+
+    Raises Failure if it is too early to submit a share.
+    """
+    session.access.require_members_requested()
+    status = (await session.get("/node/network"))["service_status"]
+    if status == ServiceState.OPEN:
+        return "The service is already open and needs no more shares."
+    if status != ServiceState.WAITING_FOR_RECOVERY_SHARES:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"The service does not accept recovery shares while its status is {status}.",
+            f"The members must accept the recovered service first: {session.access.command('open')}",
+        )
+    return None
+
+
+def submit_share(session: Session, member: str, share: bytes) -> SigningRequest:
+    """Build the request that submits a decrypted share."""
+    return SigningRequest(
+        _TITLE,
+        (
+            "Your decrypted recovery share. Only the TLS connection to the node protects it. With enough shares, the "
+            "service can decrypt its entire ledger.",
+        ),
+        messages.recovery_share(member, share, session.now()),
+    )

@@ -1,0 +1,1 @@
+"""Describes backup locations, and lists the backups in them."""

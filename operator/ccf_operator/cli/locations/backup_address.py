@@ -1,0 +1,281 @@
+"""The options that describe a backup location, and their conversion to the form that a manifest uses."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import Annotated, Any
+from urllib.parse import SplitResult, urlsplit
+
+import typer
+from pydantic import ValidationError
+
+from ccf_operator.api import backup_location
+from ccf_operator.api.cel_rules import PATTERNS
+from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.errors import Exit, Failure
+
+ADDRESSES = "s3://BUCKET[/PREFIX], az://CONTAINER[/PREFIX], gs://BUCKET[/PREFIX], pvc://PVC[/PREFIX]"
+SNAPSHOT = "volumesnapshot://"
+_IGNORED_BY_EARLIER_RELEASES = ("--endpoint", "--region", "--secret", "--service-account")
+
+Endpoint = Annotated[
+    str | None,
+    typer.Option(
+        "--endpoint", metavar="URL", help="URL of the object storage. The default is that of AWS, Azure or Google."
+    ),
+]
+Region = Annotated[
+    str | None, typer.Option("--region", metavar="NAME", help="Region of an S3 bucket. The default is us-east-1.")
+]
+VirtualHosted = Annotated[
+    bool, typer.Option("--virtual-hosted", help="Put the name of an S3 bucket in the host name instead of the path.")
+]
+StorageAccount = Annotated[
+    str | None,
+    typer.Option(
+        "--storage-account", metavar="NAME", help="Azure storage account. The default is the account in the Secret."
+    ),
+]
+Secret = Annotated[
+    str | None, typer.Option("--secret", metavar="NAME", help="Secret that contains the storage credentials.")
+]
+ServiceAccount = Annotated[
+    str | None,
+    typer.Option(
+        "--service-account",
+        metavar="NAME",
+        help="ServiceAccount that receives storage credentials through workload identity. Use it instead of --secret.",
+    ),
+]
+ProxyUrl = Annotated[
+    str | None, typer.Option("--proxy", metavar="URL", help="HTTP proxy through which pods reach the object storage.")
+]
+ProxySecret = Annotated[
+    str | None,
+    typer.Option("--proxy-secret", metavar="NAME", help="Secret with the keys username and password for the proxy."),
+]
+
+_POD = "Pod options"
+FromEnvironment = Annotated[
+    bool,
+    typer.Option(
+        "--credentials-from-env",
+        help="Use the credentials in your environment, so that no cluster is needed: AWS_ACCESS_KEY_ID and "
+        "AWS_SECRET_ACCESS_KEY; AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING; or "
+        "GOOGLE_APPLICATION_CREDENTIALS. AWS_SESSION_TOKEN, AWS_ENDPOINT_URL, AWS_REGION and AZURE_STORAGE_ACCOUNT "
+        "also apply.",
+    ),
+]
+CaCertificates = Annotated[
+    Path | None, typer.Option("--cacert", metavar="FILE", help="CA certificates to trust for the endpoint.")
+]
+InCluster = Annotated[
+    bool,
+    typer.Option(
+        "--in-cluster", help="Read the location from a pod, if your computer cannot reach it.", rich_help_panel=_POD
+    ),
+]
+Image = Annotated[
+    str | None,
+    typer.Option(
+        "--image", metavar="IMAGE", help="Image of the pod. The default is the operator's.", rich_help_panel=_POD
+    ),
+]
+PullSecret = Annotated[
+    str | None,
+    typer.Option("--image-pull-secret", metavar="NAME", help="Secret for pulling the image.", rich_help_panel=_POD),
+]
+Requests = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--request",
+        metavar="NAME=QUANTITY",
+        help="Resource request of the pod, such as cpu=100m. Repeat it for several resources.",
+        rich_help_panel=_POD,
+    ),
+]
+Limits = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--limit",
+        metavar="NAME=QUANTITY",
+        help="Resource limit of the pod, such as memory=512Mi. Repeat it for several resources.",
+        rich_help_panel=_POD,
+    ),
+]
+PriorityClass = Annotated[
+    str | None, typer.Option("--priority-class", metavar="NAME", help="PriorityClass of the pod.", rich_help_panel=_POD)
+]
+PodServiceAccount = Annotated[
+    str | None,
+    typer.Option(
+        "--pod-service-account",
+        metavar="NAME",
+        help="ServiceAccount of the pod, if you do not use --service-account.",
+        rich_help_panel=_POD,
+    ),
+]
+RunAsUser = Annotated[
+    int | None,
+    typer.Option(
+        "--run-as-user",
+        metavar="UID",
+        min=1,
+        max=2_147_483_647,
+        help="User ID of the pod. The default is 1000. For a PVC, use the network's spec.pods.runAsUser.",
+        rich_help_panel=_POD,
+    ),
+]
+PlatformUser = Annotated[
+    bool,
+    typer.Option(
+        "--platform-user",
+        help="Let the cluster assign the user ID of the pod, as OpenShift requires.",
+        rich_help_panel=_POD,
+    ),
+]
+
+
+@dataclass(frozen=True)
+class StorageOptions:
+    """Groups the options for object storage."""
+
+    endpoint: Endpoint = None
+    region: Region = None
+    virtual_hosted: VirtualHosted = False
+    storage_account: StorageAccount = None
+    secret: Secret = None
+    service_account: ServiceAccount = None
+    proxy: ProxyUrl = None
+    proxy_secret: ProxySecret = None
+
+
+@dataclass(frozen=True)
+class ListingOptions(StorageOptions):
+    """Groups the options with which the plugin reaches a location to list it."""
+
+    credentials_from_env: FromEnvironment = False
+    cacert: CaCertificates = None
+    in_cluster: InCluster = False
+    image: Image = None
+    image_pull_secret: PullSecret = None
+    run_as_user: RunAsUser = None
+    requests: Requests = None
+    limits: Limits = None
+    priority_class: PriorityClass = None
+    pod_service_account: PodServiceAccount = None
+    platform_user: PlatformUser = False
+
+
+def check_unused_options(address: str, options: StorageOptions) -> None:
+    """Handle options for object storage that were given with the address of a PVC or a VolumeSnapshot.
+
+    Options that earlier releases ignored cause a warning. Raises Failure for the others.
+    """
+    scheme = address.partition("://")[0]
+    given = [f"--{one.name.replace('_', '-')}" for one in fields(StorageOptions) if getattr(options, one.name)]
+    if refused := [option for option in given if option not in _IGNORED_BY_EARLIER_RELEASES]:
+        raise _does_not_apply(refused[0], scheme)
+    for option in given:
+        warning = f"warning: {option} is ignored, because it does not apply to {scheme}:// addresses."
+        error_console().print(warning, style="warn", soft_wrap=True)
+
+
+def location(address: str, options: StorageOptions) -> dict[str, Any]:
+    """Convert the address of object storage or a PVC, and its options, into a location in a manifest.
+
+    Raises Failure if they are invalid. The message does not repeat a password or a SAS token.
+    """
+    parts = _split(address)
+    prefix = {"prefix": parts.path.strip("/")} if parts.path.strip("/") else {}
+    if parts.scheme == "pvc":
+        check_unused_options(address, options)
+        return _validated({"persistentVolumeClaim": {"claimName": parts.netloc}, **prefix})
+    if options.storage_account and parts.scheme != "az":
+        raise _does_not_apply("--storage-account", parts.scheme)
+    if options.virtual_hosted and parts.scheme != "s3":
+        raise _does_not_apply("--virtual-hosted", parts.scheme)
+    if options.region and parts.scheme != "s3":
+        raise _does_not_apply("--region", parts.scheme)
+    if bool(options.secret) == bool(options.service_account):
+        fix = "Use --secret NAME for a Secret with the credentials, or --service-account NAME for workload identity."
+        raise Failure(Exit.USAGE, "Object storage requires exactly one of --secret and --service-account.", fix)
+    endpoint = options.endpoint.rstrip("/") if options.endpoint else None
+    if parts.scheme == "az":
+        _check_azure(parts.netloc, endpoint, options.storage_account, options.service_account)
+    who = (
+        {"credentialsSecretRef": {"name": options.secret}}
+        if options.secret
+        else {"serviceAccountName": options.service_account}
+    )
+    style = backup_location.AddressingStyle.VIRTUAL_HOSTED.value if options.virtual_hosted else None
+    settings = {
+        "endpoint": endpoint,
+        "region": options.region,
+        "addressingStyle": style,
+        "storageAccount": options.storage_account,
+    }
+    access = {**who, **{key: value for key, value in settings.items() if value}}
+    storage = {
+        "s3": {"s3": {"bucket": parts.netloc, **access}},
+        "az": {"azure": {"container": parts.netloc, **access}},
+        "gs": {"gcs": {"bucket": parts.netloc, **access}},
+    }
+    return _validated({**storage[parts.scheme], **prefix, **_proxy(options.proxy, options.proxy_secret)})
+
+
+def _validated(place: dict[str, Any]) -> dict[str, Any]:
+    """Return the location. Raises Failure, without repeating a value, if the CRD's schema would reject it."""
+    try:
+        backup_location.BackupLocation.model_validate(place)
+    except ValidationError as error:
+        first = error.errors()[0]
+        field = ".".join(map(str, first["loc"]))
+        fix = PATTERNS.get(first.get("ctx", {}).get("pattern", ""), f"{first['msg']}.")
+        raise Failure(Exit.USAGE, f"The location's {field} is not valid.", fix) from None
+    return place
+
+
+def _split(address: str) -> SplitResult:
+    forms = f"Use one of these forms: {ADDRESSES}, or {SNAPSHOT}NAME"
+    if "?" in address or "@" in address:
+        why = "A backup address cannot contain '?' or '@'. Credentials belong in the Secret that --secret names."
+        raise Failure(Exit.USAGE, why, forms)
+    try:
+        parts = urlsplit(address, allow_fragments=False)
+    except ValueError:
+        parts = None
+    if parts is None or parts.scheme not in ("s3", "az", "gs", "pvc") or not parts.netloc:
+        # A connection string is not repeated, because it contains a key.
+        shown = "The value" if "=" in address else repr(address)
+        raise Failure(Exit.USAGE, f"{shown} is not a valid backup address.", forms)
+    return parts
+
+
+def _check_azure(container: str, endpoint: str | None, account: str | None, service_account: str | None) -> None:
+    if not re.fullmatch(backup_location.CONTAINER_PATTERN, container):
+        fix = "Use az://CONTAINER[/PREFIX], and name the account with --storage-account."
+        raise Failure(Exit.USAGE, f"{container!r} is not the name of a container.", fix)
+    if service_account and not account:
+        why = "Workload identity requires the name of the storage account."
+        raise Failure(Exit.USAGE, why, "Add --storage-account NAME.")
+    if endpoint and not re.fullmatch(backup_location.AZURE_ENDPOINT_PATTERN, endpoint):
+        fix = "Use a URL without a container or a SAS token, such as https://myaccount.blob.core.windows.net."
+        raise Failure(Exit.USAGE, "The value of --endpoint is not valid.", fix)
+
+
+def _proxy(url: str | None, secret: str | None) -> dict[str, Any]:
+    if not url:
+        if secret:
+            raise Failure(Exit.USAGE, "--proxy-secret requires --proxy.", "Add --proxy URL.")
+        return {}
+    if not re.fullmatch(backup_location.PROXY_PATTERN, url):
+        fix = "Use a URL such as http://proxy.example:3128. For a user name and password, use --proxy-secret."
+        raise Failure(Exit.USAGE, "The value of --proxy is not valid.", fix)
+    return {"proxy": {"url": url, **({"credentialsSecretRef": {"name": secret}} if secret else {})}}
+
+
+def _does_not_apply(option: str, scheme: str) -> Failure:
+    return Failure(Exit.USAGE, f"{option} cannot be used with {scheme}:// addresses.", f"Remove {option}.")

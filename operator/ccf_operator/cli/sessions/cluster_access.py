@@ -1,0 +1,248 @@
+"""Connects a member to a node through the cluster, and checks the node against the operator's status."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, replace
+from typing import Any
+
+from rich.console import Console
+
+from ccf_operator.api.governance_status import SharesStatus
+from ccf_operator.ccf.governance import gov_api
+from ccf_operator.ccf.governance.gov_api import GovernanceClient
+from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.pinned_tls import EndorsedPeer, ProvenTransport
+from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
+from ccf_operator.cli.cluster.connectivity import NoRoute, Route, Routes, routes
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
+from ccf_operator.cli.cluster.network import Network, Pod, load, with_pod
+from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.display.formatting import grouped
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
+from ccf_operator.cli.governance.proposal_messages import node_rows
+from ccf_operator.cli.sessions import service
+from ccf_operator.cli.sessions.access import NoLog
+from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
+from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
+from ccf_operator.cli.sessions.service import Expected, check, expected_service, recovered_up_to
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.domain.backup_text import describe_backup, restored_backups
+from ccf_operator.inputs import limits
+from ccf_operator.member.connection import Untrusted, connect
+from ccf_operator.member.reading import read_view
+from ccf_operator.member.records import ServiceView
+from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.names import CLIENT_PORT
+from ccf_operator.model.txid import TxID
+
+
+@dataclass(frozen=True)
+class ClusterAccess:
+    """Implements `Access` with a CCFNetwork. `answers` and `address` belong to the session's node."""
+
+    kubectl: Kubectl
+    network: Network
+    answers: NodeAnswers
+    address: str
+    repeated: RepeatedOptions = NO_OPTIONS
+
+    @property
+    def node_names(self) -> Mapping[str, str]:
+        return {one.node_id: one.name for one in self.network.status.nodes if one.node_id is not None}
+
+    @property
+    def is_open(self) -> bool:
+        return self.network.status.attempt is None and self.network.status.service.opened_at is not None
+
+    @property
+    def status_command(self) -> str:
+        return plugin_command("status", self.network.name)
+
+    @property
+    def node_advice(self) -> str:
+        return "Check the node that you selected with --node, or omit that option to let the plugin select one."
+
+    def command(self, verb: str, *arguments: str) -> str:
+        return plugin_command(*verb.split(), self.network.name, *arguments, *self.repeated.accepted_by(verb))
+
+    def unreachable(self, why: str) -> Failure:
+        return _unreachable(why)
+
+    def describe(self, session: Session) -> list[tuple[str, str]]:
+        status, reported = self.network.status, self.answers.network
+        rows = [("Network", f"{self.network.name}  in namespace {self.network.namespace}")]
+        if reported is not None:
+            rows.append(("Service key", grouped(reported.service_key)))
+        if session.expected.recovered_from is not None:
+            rows.append(("Previous service key", grouped(self.answers.previous_identity_key or "none")))
+        if (attempt := status.attempt) is not None and attempt.winner is not None:
+            rows.append(("Recovered up to", recovered_up_to(reported.create_tx_id if reported is not None else None)))
+            rows.append(("Operator's choice", f"TxID {attempt.winner.tx_id}, in recovery attempt {attempt.number}"))
+            if (backup := restored_backups(status).get(attempt.winner.volume)) is not None:
+                rows.append(("Restored from", f"{describe_backup(backup)}, as reported by the operator"))
+                rows += [("Warning", backup.warning)] if backup.warning is not None else []
+            if attempt.base_high_water_mark:
+                rows.append(("Last known commit", f"TxID {attempt.base_high_water_mark}, as observed by the operator"))
+        return rows
+
+    def require_no_hold(self) -> None:
+        service.require_no_hold(self.network)
+
+    def require_members_requested(self) -> None:
+        service.require_members_requested(self.network)
+
+    def require_viable_joiners(self, actions: Sequence[Action]) -> None:
+        proposal_check.require_viable_joiners(self.network, actions, self.repeated)
+
+    def proposal_problem(self, actions: Sequence[Action], expected: Expected) -> str:
+        return proposal_check.proposal_problem(actions, expected, self.node_names)
+
+    def reported_shares(self, service_key: str) -> SharesStatus | None:
+        written = self.network.status.governance
+        return written.shares if written is not None and written.service == service_key else None
+
+    async def node_changes(self, session: Session) -> list[Action] | str:
+        """Return the actions that trust and remove nodes, or else those that clean up after terminated joiners."""
+        network, rows = self.network, await node_rows(session)
+        states = {row.node_id: row.status for row in rows}
+        actions = node_changes.node_changes(network.status, states, gov_api.since_yesterday(session.now()))
+        if actions := actions or node_changes.row_removals(network.status, network.name, network.uid, rows):
+            return actions
+        if (rollout := network.status.rollout) is not None and rollout.waiting:
+            return (
+                "Nothing was signed because the rollout is not ready for the new node. Run this command again when it "
+                f"is. Rollout status: {rollout.message}"
+            )
+        return "There is nothing to sign. No pending node can join now, and no terminated node needs to be removed."
+
+    async def member_names(self) -> Mapping[str, str]:
+        return await consortium.names_in_spec(self.kubectl, self.network)
+
+    async def node_log(self, node_id: str) -> str:
+        if (pod := self.node_names.get(node_id)) is None:
+            raise NoLog("the operator knows of no pod whose log contains it.")
+        try:
+            return await self.kubectl.within(self.network.namespace).run(
+                "logs", pod, "--container", "ccf", f"--limit-bytes={limits.MIB}"
+            )
+        except KubectlFailed as error:
+            raise NoLog(f"the plugin cannot read the log of pod {pod}: {error}") from error
+
+    async def read_view(self, session: Session, ask: Iterable[TxID]) -> ServiceView:
+        async with connect(f"https://{self.address}") as connection:
+            found = connection.summary
+            if (found.node_id, found.identity.key) != (session.node_id, session.expected.key):
+                raise Untrusted(f"node {found.node_id[:8]} of service {found.identity.key[:8]} responded instead")
+            return await read_view(connection, ask)
+
+    async def report_share(self, out: Console, session: Session, reply: Mapping[str, Any], member: str) -> None:
+        await share_report.report_share(out, self.kubectl, self.network, session.expected.key, reply, member)
+
+    async def refresh(self, session: Session) -> Session:
+        network = await load(self.kubectl, self.network.name)
+        return replace(session, access=replace(self, network=network), expected=expected_service(network))
+
+
+@asynccontextmanager
+async def open_session(
+    kubectl: Kubectl,
+    name: str,
+    *,
+    node: str | None = None,
+    connectivity: Route = Route.AUTO,
+    known: Knowledge = NOTHING,
+    repeated: RepeatedOptions = NO_OPTIONS,
+) -> AsyncIterator[Session]:
+    """Open a session with `node`, or with the most suitable node. Raises Failure if none is available."""
+    network = await load(kubectl, name)
+    expected_service(network)  # fails before any pod is contacted
+    if node is not None:
+        network = await with_pod(kubectl, network, node)
+    async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
+        node_answers = await query_nodes(open_routes, network)
+        async with connect_session(
+            kubectl, open_routes, network, node_answers, node=node, known=known, repeated=repeated
+        ) as session:
+            yield session
+
+
+@asynccontextmanager
+async def connect_session(
+    kubectl: Kubectl,
+    open_routes: Routes,
+    network: Network,
+    node_answers: Mapping[str, NodeAnswers],
+    *,
+    node: str | None = None,
+    known: Knowledge = NOTHING,
+    repeated: RepeatedOptions = NO_OPTIONS,
+) -> AsyncIterator[Session]:
+    """Open a session like `open_session`, from node responses that the caller already has."""
+    expected, pod = expected_service(network), _choose(network, node_answers, node)
+    answers, checks = node_answers[pod.name], tuple(check(network, expected, pod.name, node_answers))
+    try:
+        address = await open_routes.to(pod, CLIENT_PORT)
+    except NoRoute as error:
+        raise _unreachable(str(error)) from error
+    assert answers.node_id is not None
+    async with _client(address, expected, answers.node_id) as client:
+        access = ClusterAccess(kubectl, network, answers, address, repeated)
+        session = Session(access, expected, pod.name, answers.node_id, checks, client, known)
+        reported = answers.network
+        yield await with_knowledge_checks(
+            session,
+            previous=answers.previous_identity_key,
+            create_tx_id=reported.create_tx_id if reported is not None else None,
+            recovery_count=reported.recovery_count if reported is not None else 0,
+        )
+
+
+def _client(address: str, expected: Expected, node_id: str) -> GovernanceClient:
+    transport = ProvenTransport(EndorsedPeer(expected.certificate, node_id))
+    return GovernanceClient(address, expected.certificate, transport=transport)
+
+
+def _choose(network: Network, node_answers: Mapping[str, NodeAnswers], node: str | None) -> Pod:
+    if node is not None:
+        return _named(network, node_answers, node)
+    winner = network.status.attempt.winner if network.status.attempt is not None else None
+    foreign = {pod.name for pod in network.foreign_pods}
+    reached = {n: a for n, a in node_answers.items() if a.reached and a.network is not None and n not in foreign}
+    if not reached:
+        problems = "; ".join(f"{name}: {a.problem}" for name, a in node_answers.items() if a.problem)
+        raise _unreachable(problems or "No pod of the network is running.")
+
+    def rank(name: str) -> tuple[bool, bool, bool, str]:
+        answers = reached[name]
+        assert answers.network is not None
+        offered = winner is not None and winner.node == name
+        leads = answers.network.primary_id is not None and answers.network.primary_id == answers.node_id
+        return not answers.ready_gov, not offered, not leads, name
+
+    return network.pods[min(reached, key=rank)]
+
+
+def _named(network: Network, node_answers: Mapping[str, NodeAnswers], node: str) -> Pod:
+    answers = node_answers.get(node)
+    if answers is not None and answers.impostor:
+        raise Failure(
+            Exit.UNSAFE,
+            f"Pod {node} does not have the node identity that the operator recorded: {answers.problem}",
+            "Do not sign anything for this node. Notify the cluster administrator.",
+        )
+    if answers is None or answers.node_id is None:
+        raise _unreachable(f"{node}: {answers.problem if answers is not None else 'The pod is not running.'}")
+    return network.pods[node]
+
+
+def _unreachable(why: str) -> Failure:
+    return Failure(
+        Exit.UNREACHABLE,
+        f"The plugin cannot reach a CCF node: {why}",
+        "Retry in a moment, or use --connectivity forward to connect through the API server. The 'status' command "
+        "shows the state of the nodes.",
+    )

@@ -1,0 +1,192 @@
+"""Runs the checks of `ccf_operator.member.checks`, which the member agent also runs, and decides what they mean here.
+
+The agent refuses unless every check passes. A member who runs the plugin can judge, so missing knowledge is a doubt.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+
+from ccf_operator.attestation.policy import Policy
+from ccf_operator.ccf.governance.gov_api import GovernanceError
+from ccf_operator.ccf.response_parsing import Unreadable
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions.knowledge import POLICY_CHECKS, Knowledge
+from ccf_operator.cli.sessions.service import Check, ServiceFinding
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.member import checks
+from ccf_operator.member.agent_state import State
+from ccf_operator.member.connection import Incomplete, Unreachable
+from ccf_operator.member.findings import CheckName, Finding, Result
+from ccf_operator.member.records import ServiceView
+from ccf_operator.member.successor_rule import check_may_sign
+from ccf_operator.model.txid import TxID
+
+_LEDGER_CHECKS = frozenset({CheckName.LINEAGE, CheckName.NO_ROLLBACK})
+_NODE_CHECKS = POLICY_CHECKS | {CheckName.CHANNEL}
+_OLD_SERVICE = Finding(
+    CheckName.OLD_SERVICE_DOWN, Result.UNKNOWN, "Confirm that you can no longer reach the previous service."
+)
+
+
+async def with_knowledge_checks(
+    session: Session, *, previous: str | None, create_tx_id: TxID | None, recovery_count: int
+) -> Session:
+    """Add the checks that every command runs: the member's record of the identity, and --known-txid.
+
+    The arguments are what the session's node reports about its service.
+    """
+    known, key = session.known, session.expected.key
+    is_recovering = session.expected.recovered_from is not None
+    found = []
+    if known.witnessed is not None and is_recovering:
+        finding = checks.check_lineage(key, previous, known.witnessed.identity.key, known.also_previous)
+        found.append(_check(finding, known))
+    elif known.witnessed is not None and session.unconfirmed is None:
+        found.append(_check_identity(key, known.witnessed.identity.key))
+    if known.tx_id is not None:
+        finding = checks.check_transaction(
+            known.tx_id,
+            await _transaction_status(session, known.tx_id),
+            create_tx_id=create_tx_id,
+            recovery_count=recovery_count,
+            before_recovery=True if is_recovering else None,
+        )
+        if create_tx_id is not None and known.tx_id.seqno < create_tx_id.seqno:
+            finding = _unless_reused(finding, known.tx_id, session, previous, recovery_count)
+        found.append(_check(finding, known))
+    return replace(session, checks=(*session.checks, *found))
+
+
+async def with_opening_checks(session: Session, policy: Policy | None) -> Session:
+    """Add the checks that precede a vote for a recovered service or a share. Other services need none.
+
+    Raises Failure if the service cannot be read and the result could be a refusal.
+    """
+    if session.expected.recovered_from is None:
+        return session
+    session = replace(session, known=replace(session.known, has_policy=policy is not None))
+    known, witnessed = session.known, session.known.witnessed
+    ask = [witnessed.tx_id] if witnessed is not None and witnessed.tx_id is not None else []
+    with session.explaining_errors():
+        try:
+            view = await session.access.read_view(session, ask)
+        except (Incomplete, Unreachable) as error:
+            problem = f"The plugin cannot read everything that the checks of a recovered service need: {error}"
+            if not session.bad and (known.is_strict or policy is not None):
+                if isinstance(error, Unreachable):
+                    raise
+                raise Failure(Exit.REFUSED, problem, "Retry in a moment.") from error
+            return replace(session, checks=(*session.checks, Check(ServiceFinding.DOUBT, problem)))
+    refusing = _LEDGER_CHECKS | (_NODE_CHECKS if policy is not None else frozenset())
+    if known.is_strict:
+        refusing = frozenset(CheckName) - {CheckName.THRESHOLD}
+    findings = checks.check_recovered(view, witnessed, policy, datetime.now(UTC), also_previous=known.also_previous)
+    if ask:
+        previous = view.previous.key if view.previous is not None else None
+        findings = tuple(
+            _unless_reused(one, ask[0], session, previous, view.summary.recovery_count) for one in findings
+        )
+    found = [
+        _check(one, known, refuses=one.check in refusing)
+        for one in (*findings, _OLD_SERVICE, _one_successor(known.agent, view))
+        if one.check is not CheckName.NO_ROLLBACK or ask or known.tx_id is None  # --known-txid has its own result
+    ]
+    return replace(session, checks=tuple(sorted(dict.fromkeys((*session.checks, *found)), key=_position)))
+
+
+def require_reserved_share(session: Session) -> None:
+    """Raise Failure if the member's agent could later give the same share to another service.
+
+    The plugin cannot record the share itself, because --witness is usually a copy from another computer.
+    """
+    known = session.known
+    if known.agent is None or known.agent.has_reserved_share(session.expected.key):
+        return
+    if CheckName.ONE_SUCCESSOR not in known.accepted:
+        raise Failure(
+            Exit.UNSAFE,
+            f"Your agent has not reserved your share for this service (key {session.expected.key[:8]}…), so it could "
+            "give the same share to another one.",
+            "Save this service's certificate as recovered_cert.pem with the 'cert' command and --url. On the agent's "
+            "host, run:\n  ccf-member-agent reserve-share --state-dir DIR recovered_cert.pem\nThen repeat this command "
+            "with the updated state.json. If the agent is stopped and stays stopped until the service is open, you can "
+            f"instead add: --accept-failed-check {CheckName.ONE_SUCCESSOR}",
+        )
+
+
+def require_known_share(session: Session, encrypted: bytes) -> None:
+    """Raise Failure if a recovered service offers a share that the member's agent did not see on the open service."""
+    known = session.known.witnessed
+    if session.expected.recovered_from is not None and known is not None and known.governance is not None:
+        replace(session, checks=(_check(checks.check_encrypted_share(encrypted, known), session.known),)).require_safe()
+
+
+def _unless_reused(finding: Finding, tx_id: TxID, session: Session, previous: str | None, recoveries: int) -> Finding:
+    """Withdraw a passed NoRollback check if a service between the member's and this one could have reused the TxID.
+
+    The agent does not need this, because it never continues without a passed Lineage check and uses only its own TxID.
+    """
+    if finding.check is not CheckName.NO_ROLLBACK or finding.result is not Result.PASSED or recoveries < 2:
+        return finding
+    witnessed = session.known.witnessed
+    if witnessed is not None:
+        if previous == witnessed.identity.key:
+            return finding
+        # A verified successor contains the witnessed transaction, so it wrote its own transactions in later views.
+        if (
+            previous in session.known.also_previous
+            and witnessed.tx_id is not None
+            and tx_id.view <= witnessed.tx_id.view
+        ):
+            return finding
+    message = f"TxID {tx_id} is committed, but an earlier recovery may have lost your transaction and reused its TxID."
+    if session.expected.recovered_from is None:
+        return Finding(finding.check, Result.UNKNOWN, f"{message} Compare its receipt with one that you kept.")
+    if witnessed is None:
+        advice = "Add --known-service with the certificate of the service that committed it."
+        return Finding(finding.check, Result.UNKNOWN, f"{message} {advice}")
+    return Finding(finding.check, Result.FAILED, f"{message} This service was not recovered directly from yours.")
+
+
+def _one_successor(agent: State | None, view: ServiceView) -> Finding:
+    name = CheckName.ONE_SUCCESSOR
+    if agent is None:
+        return Finding(name, Result.UNKNOWN, "Confirm that you gave your share to no other recovered service.")
+    if agent.has_given_up(view.summary.identity.key):
+        return Finding(name, Result.FAILED, "Your agent has abandoned this service, and may sign for another one.")
+    return check_may_sign(agent, view, answering=frozenset())
+
+
+def _position(one: Check) -> int:
+    return -1 if one.name is None else list(CheckName).index(one.name)
+
+
+def _check(finding: Finding, known: Knowledge, *, refuses: bool = True) -> Check:
+    name, what = finding.check, f"{finding.check}: {finding.message}"
+    if finding.result is Result.PASSED:
+        return Check(ServiceFinding.GOOD, what, name)
+    if finding.result is Result.UNKNOWN or not refuses:
+        return Check(ServiceFinding.DOUBT, what, name)
+    if name in known.accepted and not (known.has_policy and name in POLICY_CHECKS):
+        return Check(ServiceFinding.DOUBT, f"{name} failed, and you accepted that: {finding.message}", name)
+    return Check(ServiceFinding.BAD, what, name)
+
+
+def _check_identity(key: str, known: str) -> Check:
+    if key == known:
+        return Check(ServiceFinding.GOOD, f"The service matches your own record of it (key {key[:8]}…).")
+    return Check(
+        ServiceFinding.BAD,
+        f"The service does not match your --known-service or --witness file. Your file has key {known[:8]}…, but the "
+        f"service has this key: {key}",
+    )
+
+
+async def _transaction_status(session: Session, tx_id: TxID) -> str | None:
+    with session.explaining_errors():
+        try:
+            return await session.client.transaction_status(str(tx_id))
+        except (GovernanceError, Unreadable):
+            return None

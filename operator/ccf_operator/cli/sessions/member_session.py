@@ -1,0 +1,80 @@
+"""Opens the session that a member's command line asks for, and runs the last checks before a message is signed."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import replace
+
+from rich.console import Console
+
+from ccf_operator.ccf.governance.messages import MessageType, Request
+from ccf_operator.cli.arguments.options import ServiceOptions, checked_url
+from ccf_operator.cli.arguments.repeated_options import RepeatedOptions
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.display.output import checks, print_sections
+from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.governance.proposal_messages import opens_service, supported_actions
+from ccf_operator.cli.sessions.cluster_access import open_session
+from ccf_operator.cli.sessions.knowledge import load_knowledge
+from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
+from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.cli.sessions.url_access import open_url_session, unknown_service
+
+
+@asynccontextmanager
+async def session_of(
+    target: Target, options: ServiceOptions, *, signs: bool = False, policy: PolicyCheck = NO_POLICY
+) -> AsyncIterator[Session]:
+    """Open a session through the cluster or at the URL. Raises Failure if that fails or the options are invalid."""
+    known = load_knowledge(options, has_url=target.url is not None)
+    # A member accepts a failed check for one command, so suggested commands do not repeat that.
+    repeated = RepeatedOptions(replace(options, accept_failed=None).flags, policy.options.flags)
+    if target.url is None:
+        opening = open_session(
+            target.kubectl,
+            target.label,
+            node=options.node,
+            connectivity=options.connectivity,
+            known=known,
+            repeated=repeated,
+        )
+    else:
+        unused = {"--node": options.node is not None, "--connectivity": options.connectivity is not Route.AUTO}
+        checked_url(target.url, [flag for flag, is_set in unused.items() if is_set])
+        if signs and known.witnessed is None:
+            raise unknown_service(target)
+        opening = open_url_session(target, known, repeated)
+    async with opening as session:
+        if (unconfirmed := session.unconfirmed) is not None and not signs:
+            error_console().print(f"warning: {unconfirmed.why} {unconfirmed.fix}", style="warn", soft_wrap=True)
+        yield session
+
+
+async def require_allowed(
+    session: Session,
+    request: Request,
+    policy: PolicyCheck,
+    out: Console | None = None,
+    *,
+    has_opening_checks: bool = False,
+) -> None:
+    """Raise Failure unless the member can sign this message. Print the results of further checks to `out`.
+
+    Any message that supports the opening of a recovered service gets the checks of `open`, unless the caller has just
+    run them. A share always gets them, because CCF can trust more nodes until the service waits for shares.
+    """
+    session.require_signable()
+    if session.expected.recovered_from is not None and (
+        request.type is MessageType.RECOVERY_SHARE
+        or (not has_opening_checks and opens_service(await supported_actions(session, request)))
+    ):
+        checked = await with_opening_checks(session, policy.policy)
+        if out is not None and (further := tuple(one for one in checked.checks if one not in session.checks)):
+            print_sections(out, checks(further))
+        checked.require_safe()
+        if request.type is MessageType.RECOVERY_SHARE:
+            require_reserved_share(session)
+    await policy.require_for(session, request, out)

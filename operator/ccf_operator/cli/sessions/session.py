@@ -1,0 +1,198 @@
+"""Holds a member's connection to one node of the service, and turns the errors of requests into advice."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from ccf_operator.ccf.governance.gov_api import (
+    Answer,
+    AnswerRejected,
+    GovernanceClient,
+    GovernanceError,
+    NotCommitted,
+    Refusal,
+)
+from ccf_operator.ccf.governance.messages import Message
+from ccf_operator.ccf.pinned_tls import NotEndorsed, UnexpectedNodeId
+from ccf_operator.ccf.response_parsing import Unreadable
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions.access import Access
+from ccf_operator.cli.sessions.knowledge import NOTHING, POLICY_CHECKS, Knowledge, can_be_accepted
+from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding
+from ccf_operator.member.connection import Unreachable, Untrusted
+from ccf_operator.model.identity import BadCertificate
+
+COMMIT_TIMEOUT = 30.0
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Session:
+    """Holds a connection to the service through one node, and the results of the safety checks.
+
+    `node` names that node in messages. `unconfirmed` is set if the member can read this service but must not sign.
+    """
+
+    access: Access
+    expected: Expected
+    node: str
+    node_id: str
+    checks: tuple[Check, ...]
+    client: GovernanceClient
+    known: Knowledge = NOTHING
+    unconfirmed: Failure | None = None
+
+    @property
+    def bad(self) -> list[str]:
+        """Return the messages of the failed checks. A member must not sign anything if there are any."""
+        return [one.what for one in self.checks if one.finding is ServiceFinding.BAD]
+
+    def require_safe(self) -> None:
+        """Raise Failure (UNSAFE) if a safety check failed."""
+        failed = dict.fromkeys(one.name for one in self.checks if one.finding is ServiceFinding.BAD)
+        if not failed:
+            return
+        fix = (
+            f"Do not sign anything for this service. {self.access.node_advice} Notify the other members and the "
+            "cluster administrator."
+        )
+        if self.known.has_policy and not POLICY_CHECKS.isdisjoint(failed):
+            fix += " If you approved the code and the platform of these nodes, update your policy."
+        elif self.expected.recovered_from is not None and all(map(can_be_accepted, failed)):
+            flags = " ".join(f"--accept-failed-check {name}" for name in failed)
+            fix += f" If the members have confirmed the cause and you accept it, run the command again with: {flags}"
+        listed = "".join(f"\n  - {problem}" for problem in self.bad)
+        raise Failure(Exit.UNSAFE, f"The service failed the safety checks:{listed}", fix)
+
+    def require_signable(self) -> None:
+        """Raise Failure unless the member can sign for this service."""
+        self.require_safe()
+        if self.unconfirmed is not None:
+            raise self.unconfirmed
+
+    async def get(self, path: str) -> Any:
+        """Read an endpoint that needs no authentication. Raises Failure if the request fails."""
+        with self.explaining_errors():
+            return await self.client.get(path)
+
+    async def read(self, path: str, parse: Callable[[object], T]) -> T:
+        """Read an endpoint and parse it with a function from `ccf.governance.parsing`. Raises Failure on errors."""
+        try:
+            return parse(await self.get(path))
+        except Unreadable as error:
+            raise Failure(
+                Exit.REFUSED,
+                f"The plugin cannot parse the response of node {self.node} to {path}: {error}",
+                "Install the version of kubectl-ccf that matches the operator of this network.",
+            ) from error
+
+    async def find(self, path: str) -> Any | None:
+        """Read an endpoint like `get`, but return None if CCF responds with 404."""
+        try:
+            return await self.get(path)
+        except Failure as failure:
+            cause = failure.__cause__
+            if isinstance(cause, GovernanceError) and cause.status == 404 and cause.code != Refusal.FRONTEND_NOT_OPEN:
+                return None
+            raise
+
+    async def post(self, message: Message) -> Answer:
+        """Send a signed message and wait until its transaction is committed. Raises Failure if either fails."""
+        answer = await self.send(message)
+        if answer.transaction_id is not None:
+            await self._committed(answer.transaction_id)
+        return answer
+
+    async def send(self, message: Message) -> Answer:
+        """Send a signed message without waiting for the commit. Raises Failure if the request fails."""
+        with self.explaining_errors():
+            return await self.client.post(message)
+
+    @contextmanager
+    def explaining_errors(self) -> Iterator[None]:
+        """Convert the error of a request into a Failure."""
+        try:
+            yield
+        except GovernanceError as error:
+            raise _failure(error, self.access) from error
+        except Unreachable as error:
+            raise self.access.unreachable(str(error)) from error
+        except (NotEndorsed, UnexpectedNodeId, BadCertificate, Untrusted) as error:
+            raise _not_endorsed(self.node, error) from error
+
+    async def _committed(self, transaction_id: str) -> None:
+        try:
+            with self.explaining_errors():
+                await self.client.wait_for_commit(transaction_id, timeout=COMMIT_TIMEOUT)
+        except NotCommitted as error:
+            raise Failure(
+                Exit.REFUSED,
+                f"CCF accepted the message but did not commit it: {error}",
+                "Check the network, then run the same command again. Nothing is applied twice. To check the network, "
+                f"run: {self.access.status_command}",
+            ) from error
+
+    def now(self) -> int:
+        """Return the current time for the `created_at` field of a message."""
+        return int(time.time())
+
+
+def _not_endorsed(node: str, error: Exception) -> Failure:
+    return Failure(
+        Exit.UNSAFE,
+        f"Node {node} could not prove that it belongs to the expected service: {error}",
+        "Do not sign anything for this node. Notify the cluster administrator.",
+    )
+
+
+def _advice(refusal: Refusal | None, access: Access) -> str:
+    command = access.command
+    known: Mapping[Refusal | None, str] = {
+        Refusal.MEMBER_NOT_ACTIVE: f"Acknowledge the service state first: {command('ack')}",
+        Refusal.MEMBER_NOT_KNOWN: "Check --cert. This certificate does not belong to a member of the consortium.",
+        Refusal.NOT_WAITING_FOR_SHARES: f"The members must accept the recovered service first: {command('open')}",
+        Refusal.FRONTEND_NOT_OPEN: "The node is not ready for governance requests yet. Retry in a moment.",
+        Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again.",
+        Refusal.PROPOSAL_NOT_OPEN: "The proposal is no longer open. To see its state, run: "
+        f"{command('proposals', '--all')}",
+        Refusal.PROPOSAL_NOT_FOUND: f"To list the proposals, run: {command('proposals')}",
+        Refusal.VOTE_EXISTS: "You have already voted on this proposal. You cannot change your ballot.",
+        Refusal.INVALID_AUTHENTICATION: "Check that the certificate belongs to a member and that this computer's "
+        "clock is correct.",
+        Refusal.ALREADY_RECOVERING: "The service has enough shares and opens automatically. To check, run: "
+        f"{access.status_command}",
+    }
+    return known.get(refusal, f"To see the state of the network, run: {access.status_command}")
+
+
+def _failure(error: GovernanceError, access: Access) -> Failure:
+    if isinstance(error, AnswerRejected):
+        return Failure(
+            Exit.UNREACHABLE,
+            f"The plugin cannot use the node's response: {error}",
+            f"{access.node_advice} If you sent a message, first check whether it took effect: "
+            f"{access.command('proposals')}",
+        )
+    if error.status == 0:
+        return access.unreachable(str(error))
+    if error.may_have_been_applied:
+        return Failure(
+            Exit.UNREACHABLE,
+            f"The primary did not respond in time, but it may have applied the message: {error}",
+            "Run the same command again only if the message was not applied. To check, run:\n  "
+            f"{access.command('proposals')}\n  {access.status_command}",
+        )
+    return Failure(Exit.REFUSED, f"CCF refused the request: {error}", _advice(error.refusal, access))
+
+
+async def ballots_of(session: Session, proposal_id: str, members: list[str]) -> list[str]:
+    """Return the IDs of the given members who have voted on a proposal."""
+    paths = [f"/gov/members/proposals/{proposal_id}/ballots/{member}" for member in members]
+    found = await asyncio.gather(*(session.find(path) for path in paths))
+    return [member for member, ballot in zip(members, found, strict=True) if ballot is not None]

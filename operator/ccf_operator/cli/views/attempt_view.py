@@ -1,0 +1,124 @@
+"""Renders the current recovery attempt and the history of finished attempts for a terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ccf_operator.api.attempt_status import (
+    Approval,
+    Attempt,
+    AttemptPhase,
+    AttemptResult,
+    AttemptSummary,
+    Candidate,
+    CandidateResult,
+    CandidateStage,
+    Start,
+    Timeline,
+)
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.formatting import clock, mebibytes, shorten, since, span
+from ccf_operator.cli.display.output import Rows, Steps, marked, titled
+from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
+
+
+def attempt_section(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
+    """Render the current attempt with its progress, its candidates and the possible data loss."""
+    status = network.status
+    waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
+    style = "ask" if waits else "busy"
+    parts: list[RenderableType] = [Text(attempt.phase.value, style)]
+    if attempt.reason not in (None, status.reason):  # otherwise the network's message above already gives the reason
+        parts = [Text.assemble((attempt.phase.value, style), f"  {attempt.reason}"), *paragraphs(attempt.message)]
+    if attempt.start is not None:
+        parts.append(Text(f"Started by {describe_decision(attempt.start)}"))
+    parts += map(Text, describe_backups(restored_backups(status)))
+    parts.append(_candidates(network.name, attempt, now))
+    parts.append(timeline_line(attempt.timeline))
+    if attempt.base_high_water_mark:
+        parts.append(Text.assemble(("Last commit seen before the failure  ", "dim"), str(attempt.base_high_water_mark)))
+    parts += [marked("Possible data loss:", shorten(line), "bad") for line in attempt.possible_loss]
+    parts += [marked("Fork:", shorten(line), "bad") for line in attempt.forks]
+    return titled(f"Recovery attempt {attempt.number}", *parts)
+
+
+def describe_decision(decided: Approval | Start) -> str:
+    """Return the name of a decision, followed by its reason if it has one."""
+    return f"{decided.decision}: {decided.reason}" if decided.reason else decided.decision
+
+
+def _candidates(network: str, attempt: Attempt, now: datetime) -> RenderableType:
+    rows = Rows("", "volume", "result", "TxID", "candidate", "", network=network)
+    chosen = attempt.winner.volume if attempt.winner is not None else None
+    for candidate in attempt.candidates:
+        won = candidate.volume == chosen
+        rows.add(
+            Text("★" if won else "", style="good"),
+            candidate.volume,
+            _result(candidate, now),
+            str(candidate.tx_id or "–"),
+            candidate.node or "–",
+            Text("chosen" if won else "", style="good"),
+        )
+    return Group(rows, *details(attempt.candidates))
+
+
+def details(candidates: Sequence[Candidate]) -> list[RenderableType]:
+    """Return one line for each candidate that has a detail message."""
+    return [Text(f"{one.volume}: {shorten(one.detail)}", style="dim") for one in candidates if one.detail]
+
+
+_STYLES = {CandidateResult.RECOVERED: "good", CandidateResult.SURPASSED: "dim"}
+
+
+def _result(candidate: Candidate, now: datetime) -> Text:
+    if candidate.result is not None:
+        return Text(candidate.result.value, style=_STYLES.get(candidate.result, "bad"))
+    return Text(describe_progress(candidate, now), style="busy")
+
+
+def describe_progress(candidate: Candidate, now: datetime) -> str:
+    """Describe the progress of a candidate that has no result yet."""
+    if candidate.stage is CandidateStage.READING:
+        compared = candidate.compared
+        if compared is None:
+            # From CCF 7.0.12, a replaying node reports no seqno.
+            return f"Reading {candidate.progress or since(candidate.started_at, now)}".rstrip()
+        return f"Comparing {mebibytes(compared.done)} of {mebibytes(compared.total)} MiB"
+    if candidate.stage is CandidateStage.STAGING and candidate.read is not None and candidate.read.total > 0:
+        return f"Staging {mebibytes(candidate.read.done)} of {mebibytes(candidate.read.total)} MiB"
+    return f"{candidate.stage} {since(candidate.created_at, now)}".rstrip()
+
+
+def timeline_line(timeline: Timeline) -> RenderableType:
+    """Render the completed steps, each with the time that had elapsed since the first step."""
+    done = timeline.reached()
+    if not done:
+        return Steps(())
+    first = done[0][1]
+    return Steps(
+        (f"{done[0][0]} {clock(first)} UTC", *(f"{word} +{span(moment - first)}" for word, moment in done[1:]))
+    )
+
+
+def history_section(network: str, history: Sequence[AttemptSummary]) -> RenderableType:
+    """Render the finished attempts, newest first."""
+    rows = Rows("attempt", "result", "TxID", "duration", "finished (UTC)", "volume", network=network)
+    for past in history:
+        good = past.result is AttemptResult.SUCCEEDED
+        begun = past.timeline.suspected_at or past.timeline.proven_at
+        rows.add(
+            str(past.number),
+            Text(past.result.value, style="good" if good else "warn"),
+            str(past.tx_id or "–"),
+            span(past.ended_at - begun) if begun is not None else "–",
+            clock(past.ended_at),
+            past.winner_volume or "–",
+        )
+    notes = [Text(f"Attempt {past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
+    return titled("History", rows, *notes)

@@ -1,0 +1,329 @@
+"""Explains the operator's recovery plan: its next action, the reasons, the possible data loss and the user's options.
+
+This module only reads the status. It changes nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Start
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.restore_status import OrphanedVolumes
+from ccf_operator.api.service_status import QuorumEvidence, Verdict
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.formatting import by_number, sentence, shorten
+from ccf_operator.cli.display.output import Commands, Rows, marked, titled
+from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.cli.views.advice import out_of_service_commands
+from ccf_operator.cli.views.attempt_view import describe_progress, details
+from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.protection.write_check import lacks_ledger
+from ccf_operator.domain.quorum.quorum_loss import deciding_minority
+from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
+from ccf_operator.model import names
+from ccf_operator.model.command_lines import plugin_command
+
+
+@dataclass(frozen=True)
+class RecoveryPlan:
+    """Holds the text of a plan. Each choice is a command and a description of its effect."""
+
+    now: str
+    why: tuple[str, ...]
+    possible_loss: tuple[str, ...] = ()
+    choices: tuple[tuple[str, str], ...] = ()
+
+
+def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
+    """Return the plan for the network's current status. The kubectl `flags` are appended to each command."""
+    status = network.status
+
+    def command(*words: str) -> str:
+        return plugin_command("recovery", *words, network.name, *flags)
+
+    def volume_command(action: str, volume: str) -> str:
+        return plugin_command("recovery", action, network.name, volume, *flags)
+
+    if status.outdated is not None:
+        found = status.orphaned_volumes
+        return RecoveryPlan(
+            "The operator takes no action because the status is older than what it found in the "
+            f"cluster.\n{sentence(status.next_step)}",
+            tuple(f"{one.where}: {one.what}" for one in status.outdated.evidence),
+            (),
+            _orphaned_volume_choices(found, command) if found is not None and found.token is not None else (),
+        )
+    if status.paused is not None:
+        reason = f" ({status.paused.reason})" if status.paused.reason else ""
+        return RecoveryPlan(
+            "Recovery is paused, so the operator takes no action.",
+            (f"Decision {status.paused.decision} aborted attempt {status.paused.attempt}{reason}.",),
+            (),
+            ((command("resume"), "Allows a new attempt to start."),),
+        )
+    if status.orphaned_volumes is not None:
+        decidable = status.orphaned_volumes.token is not None
+        next_step = "" if decidable else f"\n{sentence(status.next_step)}"
+        restored = names.restored_volume(network.name, network.uid)
+        is_restored = any(volume.name == restored for volume in status.orphaned_volumes.volumes)
+        situation = (
+            "The operator has restored a backup and is waiting for your decision. Before you adopt it, make sure that "
+            "its service does not run anywhere else. To restore another backup instead, change spec.restore."
+            if is_restored
+            else "The operator found volumes from a previous network with this name. It does not start a new service, "
+            "because you may still need their ledgers."
+        )
+        restores = "restore" in network.spec and not is_restored
+        return RecoveryPlan(
+            f"{situation}{next_step}",
+            tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
+            (),
+            _orphaned_volume_choices(status.orphaned_volumes, command, restores=restores) if decidable else (),
+        )
+    if status.start is not None:
+        return _started(network, status.start, command("abort"))
+    if status.attempt is None:
+        return _without_attempt(network, command("start"), flags)
+    attempt = status.attempt
+    abort = (command("abort"), "Aborts the attempt and keeps the ledgers.")
+    if (
+        attempt.reason is Reason.TWO_SERVICES
+        and (kept_candidate := attempt.winner or best_candidate(attempt)) is not None
+    ):
+        return RecoveryPlan(
+            "The operator is waiting for your decision. Only one of the two services can continue, and the "
+            "transactions that only the other one committed are lost. Find out which service clients have been "
+            f"using.\n{sentence(attempt.message)}",
+            _reasons(attempt),
+            tuple(attempt.possible_loss),
+            (
+                (command("approve"), f"Keeps the recovered service ({kept_candidate.tx_id}) and terminates the other."),
+                (command("abort"), "Keeps the other service and removes the recovered one."),
+            ),
+        )
+    if attempt.winner is not None:
+        return RecoveryPlan(
+            f"The operator selected volume {attempt.winner.volume}, recovered up to TxID "
+            f"{attempt.winner.tx_id}.\n{sentence(status.message) or 'Nodes are joining.'}",
+            _reasons(attempt),
+            tuple(attempt.approved_loss),
+            (abort,),
+        )
+    pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
+    exclusions = [
+        (volume_command("exclude", volume), f"Excludes {volume} from this attempt.") for volume in pending[:1]
+    ]
+    if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
+        ranking = recovered_candidates(attempt.candidates)
+        best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
+        if best is None:
+            return RecoveryPlan(
+                "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
+                _reasons(attempt),
+                tuple(attempt.possible_loss),
+                (abort,),
+            )
+        if attempt.reason is Reason.MAY_HAVE_OPENED:
+            return RecoveryPlan(
+                "The operator is waiting for your approval. The members may have opened the service that attempt "
+                f"{attempt.base_attempt} created, and the available ledgers do not show whether they did. If you "
+                "approve, the operator recovers the service that preceded it. Any transactions that the newer "
+                "service committed are lost.",
+                _reasons(attempt),
+                tuple(attempt.possible_loss),
+                ((command("approve"), "Accepts the loss of that service's transactions."), abort),
+            )
+        others = [
+            (volume_command("pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
+            for c in ranking
+            if c is not best
+        ]
+        return RecoveryPlan(
+            f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
+            f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
+            _reasons(attempt),
+            tuple(attempt.possible_loss),
+            ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
+        )
+    done = sum(c.result is not None for c in attempt.candidates)
+    return RecoveryPlan(
+        f"Candidates with a result: {done} of {len(attempt.candidates)}. When all candidates have finished or timed "
+        "out, the operator selects the highest TxID, comparing views first. It continues only if no committed "
+        "transaction can be missing from that ledger.",
+        _reasons(attempt),
+        tuple(attempt.possible_loss),
+        (*exclusions, abort),
+    )
+
+
+def _mode(network: Network) -> str:
+    return str((network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC))
+
+
+def _without_approval(network: Network) -> str:
+    if _mode(network) == RecoveryMode.MANUAL:
+        return "In Manual mode, every recovery needs your approval."
+    return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
+
+
+def _orphaned_volume_choices(
+    found: OrphanedVolumes, command: Callable[..., str], *, restores: bool = False
+) -> tuple[tuple[str, str], ...]:
+    then = "restores the backup in spec.restore" if restores else "starts a new service"
+    chosen = [
+        (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
+        for volume in found.to_choose_from
+    ]
+    return (
+        *(chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]),
+        (command("ignore"), f"Ignores these volumes permanently and {then}."),
+    )
+
+
+def _reasons(attempt: Attempt) -> tuple[str, ...]:
+    count = len(attempt.configuration)
+    reasons = [*_observations(attempt.evidence)]
+    need = deciding_minority(count)
+    reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
+    if attempt.base_high_water_mark:
+        reasons.append(f"The operator saw TxID {attempt.base_high_water_mark} committed before the failure.")
+    if attempt.pinned:
+        reasons.append(f"An administrator pinned volume {attempt.pinned}.")
+    if attempt.excluded:
+        reasons.append(f"An administrator excluded these volumes: {', '.join(attempt.excluded)}.")
+    return tuple([*reasons, *(f"Fork: {fork}" for fork in attempt.forks)])
+
+
+def _observations(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
+    return tuple(
+        f"{one.node}: {one.detail or one.observation}" for one in sorted(evidence, key=lambda one: by_number(one.node))
+    )
+
+
+def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
+    reason = f" ({start.reason})" if start.reason else ""
+    why = (f"Decision {start.decision} started this recovery{reason}.",)
+    if start.ending_since is None:
+        now = (
+            "The operator stops routing new clients to the service. It then terminates the nodes and starts attempt "
+            f"{start.attempt}."
+        )
+        return RecoveryPlan(now, why, (), ((abort, "Cancels the recovery. No node has been terminated yet."),))
+    left = ", ".join(record.name for record in network.status.nodes if record.ended is None)
+    return RecoveryPlan(
+        f"The operator is terminating the nodes. Attempt {start.attempt} starts when so many nodes are proven to have "
+        "terminated that no quorum can form again. You can abort the attempt after that. Nodes that have not "
+        f"terminated yet: {left or 'none'}.",
+        why,
+    )
+
+
+def _without_attempt(network: Network, start: str, flags: Sequence[str]) -> RecoveryPlan:
+    status = network.status
+    evidence = _observations(status.quorum.evidence)
+    mode = _mode(network)
+    if status.service.opened_at is None:
+        return RecoveryPlan("The service has never been open, so there is nothing to recover.", evidence)
+    if status.reason == Reason.LEDGER_NOT_ON_VOLUME:
+        return RecoveryPlan(f"{status.message}\n{status.next_step}", evidence)
+    if status.quorum.verdict is Verdict.LOST and mode == RecoveryMode.DISABLED:
+        return RecoveryPlan(
+            "The operator does not start a recovery automatically because spec.recovery.mode is Disabled.",
+            evidence,
+            (),
+            ((start, "Recovers the service once, without changing the mode."),),
+        )
+    if status.quorum.verdict is Verdict.LOST:
+        then = (
+            "It then waits for your approval."
+            if mode == RecoveryMode.MANUAL
+            else "It then selects the best result automatically, if that is safe."
+        )
+        return RecoveryPlan(f"The operator starts a recovery from every surviving volume. {then}", evidence)
+    if status.quorum.verdict is Verdict.SUSPECTED:
+        now = (
+            "The operator is waiting until the quorum returns or its loss is proven. Unresponsive nodes may still be "
+            "running, so they do not prove a loss."
+        )
+        if status.reason == Reason.OPERATOR_ISOLATED:
+            return RecoveryPlan(now, (status.message, *evidence))
+        ends = (start, "If you cannot wait: terminates all CCF nodes and recovers from their volumes.")
+        return RecoveryPlan(now, evidence, (), (*out_of_service_commands(network, flags), ends))
+    return RecoveryPlan("The service has a quorum, so no recovery is needed.", evidence)
+
+
+def render_start_effects(network: Network) -> RenderableType:
+    """Render the consequences of starting a recovery now."""
+    status = network.status
+    lost = status.quorum.verdict is Verdict.LOST
+    running = [record.name for record in status.nodes if record.ended is None]
+    count = len(status.configuration.nodes) if status.configuration is not None else len(running)
+    ends = (
+        f"The service becomes unavailable to all clients. The operator terminates these nodes: {', '.join(running)}."
+        if running and not lost
+        else ""
+    )
+    unsaved = ", ".join(record.name for record in status.nodes if record.ended is None and lacks_ledger(record))
+    lines = (
+        ends,
+        f"The ledgers of these nodes are destroyed, because only their pods have them: {unsaved}." if unsaved else "",
+        "The operator recovers the service from its volumes. No committed transaction is lost if "
+        f"{deciding_minority(count)} of the {count} nodes' ledgers are intact. Otherwise, the recovery requires your "
+        "approval.",
+        "The members must then accept the recovered service and submit recovery shares. It stays closed until they do.",
+        "Clients need the new service certificate.",
+    )
+    return titled("What happens when you start a recovery", *(marked("-", line) for line in lines if line))
+
+
+def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> RenderableType:
+    """Render the plan for a terminal."""
+    parts: list[RenderableType] = [titled("What the operator is doing", *paragraphs(current_plan.now))]
+    attempt = network.status.attempt
+    if backups := describe_backups(restored_backups(network.status)):
+        parts.append(titled("Backup", *map(Text, backups)))
+    if attempt is not None:
+        parts.append(
+            titled(f"Candidates of attempt {attempt.number}, best first", _ranking(network.name, attempt, now))
+        )
+    if current_plan.possible_loss:
+        lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
+        parts.append(titled("Possible data loss", *lines))
+    elif attempt is not None and _is_loss_assessed(attempt):
+        parts.append(
+            titled("Possible data loss", Text.assemble(("✓ ", "good"), "No committed transaction is missing."))
+        )
+    if current_plan.why:
+        parts.append(titled("Why", *(marked("-", shorten(line)) for line in current_plan.why)))
+    if current_plan.choices:
+        parts.append(titled("Your options", Commands(current_plan.choices)))
+    return Group(*(line for part in parts for line in (part, "")))
+
+
+def _is_loss_assessed(attempt: Attempt) -> bool:
+    """Return whether the operator has finished assessing the possible data loss of an attempt.
+
+    Until then, an empty `possible_loss` does not mean that no data is lost.
+    """
+    waits = attempt.phase is AttemptPhase.AWAITING_APPROVAL and bool(recovered_candidates(attempt.candidates))
+    return attempt.winner is not None or waits
+
+
+def _ranking(network: str, attempt: Attempt, now: datetime) -> RenderableType:
+    ranking = recovered_candidates(attempt.candidates)
+    every = [*ranking, *(c for c in attempt.candidates if c not in ranking)]
+    rows = Rows("volume", "result", "TxID", "last signed", network=network)
+    for candidate in every:
+        survey = candidate.survey
+        seen = "–" if survey is None else f"{survey.last_signed or 'empty'}{'' if survey.sound else ', damaged'}"
+        seen += ", not compared" if candidate.awaits_comparison else ""
+        result = candidate.result.value if candidate.result else describe_progress(candidate, now)
+        rows.add(candidate.volume, result.rstrip(), str(candidate.tx_id or "–"), seen)
+    return Group(rows, *details(every))

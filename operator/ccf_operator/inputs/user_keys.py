@@ -1,0 +1,310 @@
+"""Reads certificates and keys in the forms in which users provide them.
+
+Accepted forms are PEM (also indented, quoted, on one line or surrounded by other text), DER, PKCS #7, base64 of any of
+these, and several items in one file. The functions return parsed objects. Callers pass on only what they serialize from
+those objects, so nothing else in a user's file, such as a private key, can reach CCF.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+import warnings
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from enum import Enum
+from functools import partial
+from typing import Any
+
+from cryptography import x509
+from cryptography.exceptions import InternalError, UnsupportedAlgorithm
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
+
+from ccf_operator.inputs.user_text import BadInput, as_bytes, decode_ascii_parts
+
+MEMBER_CURVES = ("secp256r1", "secp384r1", "secp521r1")
+"""CCF accepts only ES256, ES384 and ES512 signatures from members."""
+SMALLEST_ENCRYPTION_KEY = 880
+"""Bits that RSA-OAEP with SHA-256 needs to encrypt a recovery share of 44 bytes."""
+
+
+class _Kind(Enum):
+    CERTIFICATE = "certificate"
+    PUBLIC_KEY = "public key"
+    PRIVATE_KEY = "private key"
+    REQUEST = "certificate signing request"
+    PKCS12 = "PKCS #12 archive"
+
+
+@dataclass(frozen=True, repr=False)
+class _Item:
+    """One certificate or key in a file. `der` is empty if its PEM block is damaged."""
+
+    kind: _Kind
+    der: bytes
+    encrypted: bool = False
+
+
+_UNREADABLE = (ValueError, TypeError, UnsupportedAlgorithm, InternalError, x509.InvalidVersion)
+_DASHES = "-‐‑‒–—−"  # word processors replace hyphens
+_MARKER = re.compile(rf"(?<=[{_DASHES}]) ?(BEGIN|END)\s+([A-Z][A-Z0-9#\s]{{0,40}})(?=[{_DASHES}])")
+_JSON_ESCAPES = re.compile(r"\\{1,4}(?:[nrt]|u(00[0-7][0-9a-fA-F]))")
+_DECORATION = re.compile(r"[\s\"'`‘’“”,>#|\\\u200b\ufeff]+")
+_KEY_MATERIAL = re.compile(r"[A-Za-z0-9+/]{40}|Proc-Type:")
+_PKCS12 = re.compile(rb"\x30(?:\x80|\x82..|\x83...)\x02\x01\x03\x30", re.DOTALL)
+_COPY_AGAIN = "Copy the whole original file again, including its BEGIN and END lines"
+_NEW_MEMBER_KEY = "Create the member's key and certificate on the curve secp384r1"
+_load_unchecked_key = partial(serialization.load_der_private_key, password=None, unsafe_skip_rsa_key_validation=True)
+
+
+def read_certificates(content: bytes | str, name: str) -> list[x509.Certificate]:
+    """Return the distinct certificates in a file, in order.
+
+    Raises BadInput if the file has no certificate or a damaged one. `name` is what the error message calls the file.
+    """
+    ders = _ders(content, name, _Kind.CERTIFICATE)
+    return [_parse(x509.load_der_x509_certificate, der, name, _Kind.CERTIFICATE) for der in ders]
+
+
+def read_ca_bundle(content: bytes | str, name: str) -> str:
+    """Return the certificates in a file as PEM. Raise BadInput.
+
+    Only one of them has to parse, because public bundles contain old roots that a strict parser rejects.
+    """
+    ders = _ders(content, name, _Kind.CERTIFICATE)
+    if any(_split_der(der) != [der] for der in ders) or not any(
+        _try(x509.load_der_x509_certificate, der) for der in ders
+    ):
+        raise _damaged(name, _Kind.CERTIFICATE)
+    bodies = (re.sub("(.{1,64})", "\\1\n", base64.b64encode(der).decode()) for der in ders)
+    return "".join(f"-----BEGIN CERTIFICATE-----\n{body}-----END CERTIFICATE-----\n" for body in bodies)
+
+
+def read_encryption_public_key(content: bytes | str, name: str) -> rsa.RSAPublicKey:
+    """Return the key to which CCF encrypts a member's recovery share. Raise BadInput."""
+    der, *others = _ders(content, name, _Kind.PUBLIC_KEY)
+    if others:
+        raise BadInput(f"{name} contains {len(others) + 1} public keys", "Keep only this member's encryption key")
+    key = _parse(serialization.load_der_public_key, der, name, _Kind.PUBLIC_KEY)
+    fix = "Provide the public part of an RSA key of 2048 bits or more"
+    if not isinstance(key, rsa.RSAPublicKey):
+        raise BadInput(f"{name} is not an RSA public key, so CCF cannot encrypt a recovery share with it", fix)
+    if key.key_size < SMALLEST_ENCRYPTION_KEY:
+        raise BadInput(f"{name} has {key.key_size} bits, which is too short to encrypt a recovery share", fix)
+    return key
+
+
+def read_private_keys(content: bytes | str, name: str) -> list[PrivateKeyTypes]:
+    """Return the private keys in a file, in order. Raises BadInput if there is none, or one is damaged or encrypted."""
+    load = partial(serialization.load_der_private_key, password=None)
+    return [_parse(load, der, name, _Kind.PRIVATE_KEY) for der in _ders(content, name, _Kind.PRIVATE_KEY)]
+
+
+def read_member_identity(
+    certificate: bytes | str, certificate_name: str, key: bytes | str, key_name: str
+) -> tuple[str, str]:
+    """Return a member's certificate and its signing key as PEM. Both can be in one file. Raise BadInput."""
+    certificates, keys = read_certificates(certificate, certificate_name), read_private_keys(key, key_name)
+    for candidate in certificates:
+        for private in keys:
+            if _try(candidate.public_key) == private.public_key():
+                member_key(candidate, certificate_name)
+                return certificate_pem(candidate), private_key_pem(private)
+    raise BadInput(
+        f"{key_name} is not the key of {certificate_name}",
+        "Provide the member's certificate and the signing key that belongs to it, not the encryption key",
+    )
+
+
+def member_key(certificate: x509.Certificate, name: str) -> ec.EllipticCurvePublicKey:
+    """Return the key of a member's certificate. Raise BadInput if CCF accepts no signature from such a key."""
+    key = _try(certificate.public_key)
+    if isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name in MEMBER_CURVES:
+        return key
+    if isinstance(key, ec.EllipticCurvePublicKey):
+        found = f"a key on the curve {key.curve.name}"
+    else:
+        found = f"a key of type {type(key).__name__.removesuffix('PublicKey')}" if key else "a key of an unknown type"
+    raise BadInput(f"{name} has {found}, but CCF members can sign only with P-256, P-384 or P-521", _NEW_MEMBER_KEY)
+
+
+def check_single_identity(certificates: list[x509.Certificate], name: str) -> None:
+    """Raise BadInput unless the certificates are one certificate followed by those of its issuers."""
+    first, *others = certificates
+    issuers = {_try(getattr, one, "issuer") for one in certificates}
+    subject, *subjects = (_try(getattr, one, "subject") for one in certificates)
+    if others and (subject == _try(getattr, first, "issuer") or not issuers.issuperset(subjects)):
+        raise BadInput(
+            f"{name} contains {len(certificates)} certificates that are not a chain starting with the member's",
+            "Keep only this member's certificate",
+        )
+
+
+def has_private_key(content: bytes | str) -> bool:
+    """Return whether a certificate or key file contains a private key, even a damaged or encrypted one."""
+    return any(item.kind is _Kind.PRIVATE_KEY for item in _items(as_bytes(content)))
+
+
+def embeds_private_key(text: str) -> bool:
+    """Return whether code or JSON contains a PEM private key. Code that only mentions the BEGIN line does not count."""
+    return "PRIVATE" in text and any(
+        "PRIVATE KEY" in label and _KEY_MATERIAL.match(_undecorated(body[:1000])) for label, body, _ in _blocks(text)
+    )
+
+
+def certificate_pem(certificate: x509.Certificate) -> str:
+    """Serialize a certificate. Its DER, and therefore the member id, stays the same."""
+    return certificate.public_bytes(Encoding.PEM).decode()
+
+
+def public_key_pem(key: rsa.RSAPublicKey) -> str:
+    """Serialize an encryption key in the form that CCF reads."""
+    return key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode()
+
+
+def private_key_pem(key: PrivateKeyTypes) -> str:
+    """Serialize a private key for use in this process."""
+    return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
+
+
+def _ders(content: bytes | str, name: str, kind: _Kind) -> list[bytes]:
+    """Return the DER encodings of the distinct items of one kind in a file.
+
+    Raises BadInput if the file has no such item, or if one is encrypted.
+    """
+    raw = as_bytes(content)
+    items = list(_items(raw))
+    wanted = [item for item in items if item.kind is kind]
+    if any(item.encrypted for item in wanted):
+        raise BadInput(
+            f"{name} is encrypted with a passphrase, or is in OpenSSH format",
+            "Provide the key as unencrypted PEM. To remove a passphrase, run: openssl pkey -in FILE",
+        )
+    if wanted:
+        return list(dict.fromkeys(item.der for item in wanted))
+    provide = f"Provide a {kind.value} as PEM or DER"
+    if any(item.kind is _Kind.PKCS12 for item in items):
+        raise BadInput(f"{name} is a PKCS #12 archive", f"{provide}. You can extract it with: openssl pkcs12 -in FILE")
+    if items:
+        raise BadInput(f"{name} contains a {items[0].kind.value}, but no {kind.value}", provide)
+    raise BadInput(
+        f"{name} contains no {kind.value}" if decode_ascii_parts(raw).strip() else f"{name} is empty", provide
+    )
+
+
+def _parse(load: Callable[[bytes], Any], der: bytes, name: str, kind: _Kind) -> Any:
+    if (parsed := _try(load, der)) is None:
+        raise _damaged(name, kind)
+    return parsed
+
+
+def _damaged(name: str, kind: _Kind) -> BadInput:
+    return BadInput(f"{name} contains a {kind.value} that is damaged, incomplete or of an unknown type", _COPY_AGAIN)
+
+
+def _try(function: Callable[..., Any], *arguments: object) -> Any:
+    """Call `function` and return its result, or None if the cryptography library rejects the input.
+
+    The library's error is discarded, because it can quote the input, which may be a private key.
+    """
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            return function(*arguments)
+    except _UNREADABLE:
+        return None
+
+
+def _items(raw: bytes, *, base64_allowed: bool = True) -> Iterator[_Item]:
+    if _PKCS12.match(raw):
+        yield _Item(_Kind.PKCS12, b"")
+        return
+    # DER starts with 0x30, which is also the digit 0, so text can look like it. Such text yields no items here.
+    for der in _split_der(raw):
+        yield from _der_items(der)
+    text = decode_ascii_parts(raw)
+    blocks = list(_blocks(text))
+    for label, body, complete in blocks:
+        yield from _pem_items(label, body, complete)
+    if not blocks and base64_allowed and (decoded := _from_base64(text)):
+        yield from _items(decoded, base64_allowed=False)
+
+
+def _blocks(text: str) -> Iterator[tuple[str, str, bool]]:
+    """Yield the label and the body of each PEM block, and whether the block has its END line."""
+    label, start = None, 0
+    for marker in _MARKER.finditer(text):
+        found = " ".join(marker[2].split())
+        if label is not None:
+            yield label, text[start : marker.start()], marker[1] == "END" and found == label
+        label, start = (found if marker[1] == "BEGIN" else None), marker.end()
+    if label is not None:
+        yield label, text[start:], False
+
+
+def _pem_items(label: str, body: str, complete: bool) -> Iterator[_Item]:
+    der = _from_base64(body) if complete else b""
+    if "PRIVATE KEY" in label:
+        yield _Item(_Kind.PRIVATE_KEY, der, label.startswith(("ENCRYPTED", "OPENSSH")) or "Proc-Type:" in body)
+    elif label.endswith("PUBLIC KEY"):
+        yield _Item(_Kind.PUBLIC_KEY, der)
+    elif label.endswith("CERTIFICATE REQUEST"):
+        yield _Item(_Kind.REQUEST, der)
+    elif label == "TRUSTED CERTIFICATE":  # OpenSSL appends its trust settings to the certificate
+        yield _Item(_Kind.CERTIFICATE, next(iter(_split_der(der)), b""))
+    elif label.endswith("CERTIFICATE"):
+        yield _Item(_Kind.CERTIFICATE, der)
+    elif label in ("PKCS7", "CMS"):
+        yield from list(_der_items(der)) or [_Item(_Kind.CERTIFICATE, b"")]
+
+
+def _der_items(der: bytes) -> Iterator[_Item]:
+    from cryptography.hazmat.primitives.serialization import pkcs7  # slow to import, and rarely needed
+
+    if _try(x509.load_der_x509_certificate, der) is not None:
+        yield _Item(_Kind.CERTIFICATE, der)
+    elif _try(serialization.load_der_public_key, der) is not None:
+        yield _Item(_Kind.PUBLIC_KEY, der)
+    elif _try(x509.load_der_x509_csr, der) is not None:
+        yield _Item(_Kind.REQUEST, der)
+    elif bundle := _try(pkcs7.load_der_pkcs7_certificates, der):
+        yield from (_Item(_Kind.CERTIFICATE, one.public_bytes(Encoding.DER)) for one in bundle)
+    else:
+        try:
+            _load_unchecked_key(der)
+        except TypeError:  # the library needs a passphrase
+            yield _Item(_Kind.PRIVATE_KEY, der, encrypted=True)
+        except _UNREADABLE:
+            return
+        else:
+            yield _Item(_Kind.PRIVATE_KEY, der)
+
+
+def _split_der(raw: bytes) -> list[bytes]:
+    """Return the complete DER sequences at the start of `raw`. Anything after them, such as a newline, is ignored."""
+    sequences, start = [], 0
+    while raw[start : start + 1] == b"\x30" and len(raw) > start + 1:
+        first = raw[start + 1]
+        body = start + 2 + (first & 0x7F if first & 0x80 else 0)
+        end = body + (int.from_bytes(raw[start + 2 : body]) if first & 0x80 else first)
+        if end > len(raw) or end - body < 32:  # no key is that short
+            break
+        sequences.append(raw[start:end])
+        start = end
+    return sequences
+
+
+def _undecorated(body: str) -> str:
+    """Remove what quoting, indentation and escaping add to the base64 in a PEM block."""
+    unescaped = _JSON_ESCAPES.sub(lambda found: chr(int(found[1], 16)) if found[1] else "", body)
+    return _DECORATION.sub("", unescaped).strip(_DASHES)
+
+
+def _from_base64(body: str) -> bytes:
+    digits = _undecorated(body).rstrip("=")
+    try:
+        return base64.b64decode(digits + "=" * (-len(digits) % 4), validate=True)
+    except ValueError:
+        return b""

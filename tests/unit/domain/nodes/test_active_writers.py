@@ -25,11 +25,11 @@ from unit.domain.given import (
     status,
 )
 
-FOUND = json.dumps({"version": 1, "error": "gen-0/ledger/ledger_9 went from 4 to 9 bytes", "alive": ["a"]})
-WORD = {"m1": machine(out_of_service=True), "m2": machine("m2")}
+WRITER_REPORT = json.dumps({"version": 1, "error": "gen-0/ledger/ledger_9 went from 4 to 9 bytes", "alive": ["a"]})
+M1_OUT_OF_SERVICE = {"m1": machine(out_of_service=True), "m2": machine("m2")}
 
 
-def refused(message: str = FOUND) -> Ended:
+def stage_found_writer(message: str = WRITER_REPORT) -> Ended:
     return Ended(
         evidence=TerminationEvidence.NEVER_STARTED,
         at=at(5),
@@ -40,9 +40,18 @@ def refused(message: str = FOUND) -> Ended:
 
 
 def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **fields: Any) -> NetworkStatus:
-    """a and b have ended, a as `former` says; the candidate on a's volume has found a writer there."""
+    """Return a status in which a and b have terminated. `former` is the evidence for a.
+
+    The candidate on the volume of a has found an active writer there.
+    """
     tried = record(
-        "r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, node_id=None, ended=refused(**fields)
+        "r-a",
+        volume="v-a",
+        generation=1,
+        command=Command.RECOVER,
+        attempt=1,
+        node_id=None,
+        ended=stage_found_writer(**fields),
     )
     trying = candidate("a", node="r-a", generation=1)
     nodes = [
@@ -59,7 +68,7 @@ def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **
 
 def reconcile(of: NetworkStatus, **observed: Any) -> Plan:
     pods = {"a": pod("a", machine="m1"), "c": pod("c", machine="m2")}
-    return decide(observation(of, after=9, **{"machines": WORD, "pods": pods, **observed}))
+    return decide(observation(of, after=9, **{"machines": M1_OUT_OF_SERVICE, "pods": pods, **observed}))
 
 
 def node(plan: Plan, name: str) -> NodeRecord:
@@ -68,7 +77,7 @@ def node(plan: Plan, name: str) -> NodeRecord:
     return found
 
 
-def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it(wording) -> None:
+def test_active_writer_revokes_the_termination_and_blocks_candidates_on_its_volume(wording) -> None:
     first = reconcile(network())
     assert node(first, "a").ended is None
     assert "ledger_9" in (node(first, "a").alive_evidence or "")
@@ -83,7 +92,7 @@ def test_who_writes_has_not_ended_and_no_candidate_reads_beside_it(wording) -> N
     assert again.status.next_step == wording
 
 
-def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
+def test_new_taint_or_kubelet_report_proves_termination_after_a_writer_was_found() -> None:
     taken_back = reconcile(reconcile(network()).status, machines={"m1": machine(), "m2": machine("m2")})
     assert node(taken_back, "a").alive_evidence is None
     given_anew = node(reconcile(taken_back.status), "a").ended
@@ -96,7 +105,7 @@ def test_word_that_is_given_anew_counts_and_so_does_a_report() -> None:
     assert reported.status.attempt.candidates[0].node is not None, "its volume is fenced after all"
 
 
-def test_where_the_end_was_reported_it_stands_and_the_volume_is_tried_again() -> None:
+def test_reported_termination_is_kept_and_the_candidate_is_retried_when_a_writer_is_found() -> None:
     pods = {"a": pod("a", machine="m1", ccf=ended_container()), "c": pod("c", machine="m2")}
     plan = reconcile(network(TerminationEvidence.CONTAINER_TERMINATED), pods=pods)
     assert node(plan, "a").ended is not None
@@ -106,6 +115,6 @@ def test_where_the_end_was_reported_it_stands_and_the_volume_is_tried_again() ->
     assert left.retry_at is not None
 
 
-def test_a_report_that_does_not_read_means_whoever_used_the_volume() -> None:
+def test_unparsable_writer_report_marks_the_previous_node_of_the_volume_as_alive() -> None:
     plan = reconcile(network(message="no JSON"))
     assert [r.name for r in plan.status.nodes if r.alive_evidence] == ["a"]

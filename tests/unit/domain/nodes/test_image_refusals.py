@@ -31,18 +31,18 @@ from unit.domain.given import (
     volume,
 )
 
-HIDES = ImageRecord(image="new", at=START, problem="SaysNothing", detail="bank 1.2.3")
+VERSIONLESS_IMAGE = ImageRecord(image="new", at=START, problem="SaysNothing", detail="bank 1.2.3")
 
 
-def asking(version: str | None) -> dict[str, Any]:
+def spec_with(version: str | None) -> dict[str, Any]:
     return {"spec": spec(image="new", ccfVersion=version)}
 
 
-def written(oldest: str, newest: str, running: str | None = None, since: int = 0) -> LedgerVersions:
+def versions(oldest: str, newest: str, running: str | None = None, since: int = 0) -> LedgerVersions:
     return LedgerVersions(oldest=oldest, newest=newest, running=running or newest, running_since=since)
 
 
-def why(refused: Refused | None) -> Refusal | None:
+def reason_of(refused: Refused | None) -> Refusal | None:
     return refused.why if refused is not None else None
 
 
@@ -57,28 +57,30 @@ def why(refused: Refused | None) -> Refusal | None:
         (None, Refusal.UNKNOWN_VERSION),
     ],
 )
-def test_who_may_make_a_service(image: str | None, expected: Refusal | None) -> None:
-    unborn = status(service=service(opened_at=None, public_key=None), images=[HIDES])
-    assert why(first_node_refusal(context(unborn, **asking(image)))) == expected
+def test_first_node_requires_a_known_and_supported_version(image: str | None, expected: Refusal | None) -> None:
+    unborn = status(service=service(opened_at=None, public_key=None), images=[VERSIONLESS_IMAGE])
+    assert reason_of(first_node_refusal(context(unborn, **spec_with(image)))) == expected
 
 
 @pytest.mark.parametrize(
     ("image", "ledger", "expected"),
     [
-        ("7.0.22", written("7.0.1", "7.0.3"), None),
-        ("7.0.1", written("7.0.1", "7.0.3"), Refusal.DOWNGRADE),
-        ("7.0.1", written("7.0.1", "7.0.3", running="7.0.1"), None),
-        ("6.0.28", written("6.0.28", "7.0.3"), Refusal.OLDER_THAN_LEDGER),
+        ("7.0.22", versions("7.0.1", "7.0.3"), None),
+        ("7.0.1", versions("7.0.1", "7.0.3"), Refusal.DOWNGRADE),
+        ("7.0.1", versions("7.0.1", "7.0.3", running="7.0.1"), None),
+        ("6.0.28", versions("6.0.28", "7.0.3"), Refusal.OLDER_THAN_LEDGER),
         ("7.0.1", None, None),
-        ("7.0.1", written("6.0.21", "6.0.28"), None),
-        ("7.0.1", written("6.0.1", "6.0.2"), Refusal.TOO_OLD_TO_UPGRADE),
-        (None, written("7.0.1", "7.0.3"), Refusal.UNKNOWN_VERSION),
+        ("7.0.1", versions("6.0.21", "6.0.28"), None),
+        ("7.0.1", versions("6.0.1", "6.0.2"), Refusal.TOO_OLD_TO_UPGRADE),
+        (None, versions("7.0.1", "7.0.3"), Refusal.UNKNOWN_VERSION),
         (None, None, Refusal.UNKNOWN_VERSION),
     ],
 )
-def test_who_may_recover_a_ledger(image: str | None, ledger: LedgerVersions | None, expected: Refusal | None) -> None:
-    lost = status(record("a", image="old"), service=service(versions=ledger), images=[HIDES])
-    assert why(candidate_refusal(context(lost, **asking(image)))) == expected
+def test_candidate_requires_a_version_that_is_compatible_with_the_ledger(
+    image: str | None, ledger: LedgerVersions | None, expected: Refusal | None
+) -> None:
+    lost = status(record("a", image="old"), service=service(versions=ledger), images=[VERSIONLESS_IMAGE])
+    assert reason_of(candidate_refusal(context(lost, **spec_with(image)))) == expected
 
 
 @pytest.mark.parametrize(
@@ -86,19 +88,19 @@ def test_who_may_recover_a_ledger(image: str | None, ledger: LedgerVersions | No
     [
         ("7.0.22", ["7.0.1", "7.0.3"], None, None, None),
         ("7.0.2", ["7.0.1", "7.0.3"], None, None, None),
-        ("7.0.2", ["7.0.3"], written("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),
-        ("7.0.2", ["7.0.3", "7.0.2"], written("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),  # the second is Pending
-        ("7.0.2", ["6.0.28", "7.0.3"], written("6.0.28", "6.0.28"), 5, None),  # here, too
+        ("7.0.2", ["7.0.3"], versions("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),
+        ("7.0.2", ["7.0.3", "7.0.2"], versions("7.0.3", "7.0.3"), None, Refusal.DOWNGRADE),  # the second is Pending
+        ("7.0.2", ["6.0.28", "7.0.3"], versions("6.0.28", "6.0.28"), 5, None),  # the second is Pending
         ("6.0.28", ["6.0.28", "7.0.3"], None, None, Refusal.OLDER_THAN_LEDGER),
         ("7.0.2", [None], None, None, None),
         (None, ["7.0.1"], None, None, Refusal.UNKNOWN_VERSION),
-        ("7.0.2", ["6.0.28"], written("6.0.21", "6.0.28"), None, Refusal.NEEDS_SNAPSHOT),
-        ("7.0.2", ["6.0.28"], written("6.0.21", "6.0.28"), 5, None),
-        ("7.0.2", ["6.0.28"], written("6.0.2", "6.0.28", since=9), 9, Refusal.NEEDS_SNAPSHOT),
-        ("7.0.2", ["6.0.28"], written("6.0.2", "6.0.28", since=9), 10, None),
+        ("7.0.2", ["6.0.28"], versions("6.0.21", "6.0.28"), None, Refusal.NEEDS_SNAPSHOT),
+        ("7.0.2", ["6.0.28"], versions("6.0.21", "6.0.28"), 5, None),
+        ("7.0.2", ["6.0.28"], versions("6.0.2", "6.0.28", since=9), 9, Refusal.NEEDS_SNAPSHOT),
+        ("7.0.2", ["6.0.28"], versions("6.0.2", "6.0.28", since=9), 10, None),
     ],
 )
-def test_who_may_join(
+def test_joiner_requires_a_version_that_is_compatible_with_the_nodes_and_the_ledger(
     image: str | None,
     nodes: list[str | None],
     ledger: LedgerVersions | None,
@@ -108,8 +110,8 @@ def test_who_may_join(
     records = [record(str(number), image="old", ccf_version=version) for number, version in enumerate(nodes)]
     check = LedgerCheck(at=START, generation=0, newest_snapshot=snapshot)
     volumes = [volume(one.volume, check=check) for one in records]
-    known = status(*records, service=service(versions=ledger), volumes=volumes, images=[HIDES])
-    assert why(joiner_refusal(context(known, **asking(image)))) == expected
+    known = status(*records, service=service(versions=ledger), volumes=volumes, images=[VERSIONLESS_IMAGE])
+    assert reason_of(joiner_refusal(context(known, **spec_with(image)))) == expected
 
 
 @pytest.mark.parametrize(
@@ -122,46 +124,46 @@ def test_who_may_join(
     ],
     ids=["by mistake", "on purpose", "a rollout is taken back after its last node", "what CCF cannot do"],
 )
-def test_who_may_go_back_to_an_older_release(image: str, allowed: bool, current: str, expected: Refusal | None) -> None:
+def test_downgrade_requires_opt_in_or_a_rollback_within_the_major_version(
+    image: str, allowed: bool, current: str, expected: Refusal | None
+) -> None:
     known = status(
         record("a", image="old", ccf_version="7.0.3"),
-        service=service(versions=written("7.0.1", "7.0.3")),
+        service=service(versions=versions("7.0.1", "7.0.3")),
         current_revision=CurrentRevision(image=current, digest="before", settings="{}"),
     )
     ctx = context(known, spec=spec(image="new", ccfVersion=image, rollout={"allowDowngrade": allowed}))
-    assert (why(candidate_refusal(ctx)), why(joiner_refusal(ctx))) == (expected, expected)
+    assert (reason_of(candidate_refusal(ctx)), reason_of(joiner_refusal(ctx))) == (expected, expected)
 
 
 def upgraded(**fields: Any) -> Draft:
-    """A network whose nodes are all of 7.0.3, and whose spec names the image of before."""
+    """Return a network whose nodes all run 7.0.3 and whose spec names the image from before the upgrade."""
     node = record("a", image="old", ccf_version="7.0.3")
-    return context(status(node, service=service(versions=written("7.0.1", "7.0.3")), **fields), **asking("7.0.1"))
+    return context(status(node, service=service(versions=versions("7.0.1", "7.0.3")), **fields), **spec_with("7.0.1"))
 
 
 @pytest.mark.parametrize(("rollback", "expected"), [(True, None), (False, Refusal.DOWNGRADE)])
-def test_a_rollout_is_taken_back_though_the_status_has_lost_what_was_before(
-    rollback: bool, expected: Refusal | None
-) -> None:
+def test_rollback_is_allowed_when_the_status_has_no_current_revision(rollback: bool, expected: Refusal | None) -> None:
     between = {"previous": Revision(image="old"), "to": Revision(image="new")}
     rollout = RolloutStatus(**between, generation=2, total=1, phase="Waiting", rollback=rollback, started_at=START)
-    assert why(joiner_refusal(upgraded(rollout=rollout))) == expected
+    assert reason_of(joiner_refusal(upgraded(rollout=rollout))) == expected
 
 
-def test_a_status_of_before_an_upgrade_allows_no_downgrade() -> None:
+def test_stale_status_from_before_an_upgrade_does_not_allow_a_downgrade() -> None:
     ctx = upgraded(current_revision=CurrentRevision(image="new", settings="{}"))
     on_volumes = ctx.status.service
     reset_status(ctx, "it is out of date")
     ctx.status.service = on_volumes
-    assert why(candidate_refusal(ctx)) is Refusal.DOWNGRADE
+    assert reason_of(candidate_refusal(ctx)) is Refusal.DOWNGRADE
 
 
-def test_whoever_names_an_older_release_is_told_each_way_on(wording) -> None:
+def test_refused_downgrade_lists_every_remedy_in_the_next_step(wording) -> None:
     known = status(
         *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
         configuration=configuration("a", "b"),
-        service=service(versions=written("7.0.3", "7.0.3")),
+        service=service(versions=versions("7.0.3", "7.0.3")),
     )
-    older = decide(observation(known, answers=quorum("a", "b"), **asking("7.0.1"))).status
+    older = decide(observation(known, answers=quorum("a", "b"), **spec_with("7.0.1"))).status
     assert [one.image for one in older.nodes[2:]] == ["old"]
     assert "7.0.1" in older.message
     assert older.message == wording
@@ -171,24 +173,26 @@ def test_whoever_names_an_older_release_is_told_each_way_on(wording) -> None:
     assert older.next_step == wording
 
 
-def test_an_image_that_the_network_has_run_is_not_refused_for_hiding_its_version() -> None:
-    ran = status(record("a", image="new"), service=service(versions=written("7.0.1", "7.0.3")))
-    ctx = context(ran, **asking(None))
+def test_image_of_unknown_version_is_accepted_if_the_network_has_run_it() -> None:
+    ran = status(record("a", image="new"), service=service(versions=versions("7.0.1", "7.0.3")))
+    ctx = context(ran, **spec_with(None))
     assert (candidate_refusal(ctx), joiner_refusal(ctx)) == (None, None)
 
 
-def test_a_version_in_the_spec_that_nobody_has_kept_right_stops_no_recovery() -> None:
-    ran = status(record("a", image="new", ccf_version="ccf-7.0.3"), service=service(versions=written("7.0.1", "7.0.3")))
-    ctx = context(ran, **asking("7.0.1"))
+def test_outdated_version_in_the_spec_does_not_block_a_recovery() -> None:
+    ran = status(
+        record("a", image="new", ccf_version="ccf-7.0.3"), service=service(versions=versions("7.0.1", "7.0.3"))
+    )
+    ctx = context(ran, **spec_with("7.0.1"))
     assert (candidate_refusal(ctx), joiner_refusal(ctx)) == (None, None)
 
 
-def test_no_joiner_is_planned_of_an_older_image_but_one_of_before_and_people_are_told_what_to_use(wording) -> None:
+def test_joiner_uses_the_previous_image_when_an_older_major_version_is_refused(wording) -> None:
     known = status(
         *(record(name, image="old", ccf_version="7.0.3", joined_at=START) for name in "ab"),
         configuration=configuration("a", "b"),
     )
-    older = decide(observation(known, answers=quorum("a", "b"), **asking("6.0.28"))).status
+    older = decide(observation(known, answers=quorum("a", "b"), **spec_with("6.0.28"))).status
     assert [(one.command, one.image, one.image_version) for one in older.nodes[2:]] == [(Command.JOIN, "old", "7.0.3")]
     assert "6.0.28" in older.message
     assert older.message == wording
@@ -196,21 +200,21 @@ def test_no_joiner_is_planned_of_an_older_image_but_one_of_before_and_people_are
     assert older.required_action is not None
 
 
-def test_a_recovery_waits_with_the_refused_image_and_goes_on_when_it_is_corrected() -> None:
+def test_refused_image_blocks_a_recovery_until_the_spec_is_corrected() -> None:
     fenced = candidate("a", node=None, generation=None, stage="Fencing")
     known = status(
         record("a", image="old", ended={"evidence": "ContainerTerminated", "at": START}),
-        service=service(versions=written("7.0.1", "7.0.3")),
+        service=service(versions=versions("7.0.1", "7.0.3")),
         configuration=configuration("a"),
         attempt=attempt(fenced, members=("a",), phase="Fencing"),
     )
-    refused = decide(observation(known, **asking("6.0.28"))).status
+    refused = decide(observation(known, **spec_with("6.0.28"))).status
     assert (refused.phase, refused.reason) == ("Blocked", "ImageRefused")
     assert len(refused.nodes) == 1
-    went_on = decide(observation(refused, **asking("7.0.3"))).status
+    went_on = decide(observation(refused, **spec_with("7.0.3"))).status
     assert went_on.nodes[-1].command is Command.RECOVER
 
 
-def test_nodes_are_configured_for_the_version_that_their_image_has_told_whatever_the_spec_says() -> None:
+def test_version_reported_by_the_image_overrides_the_spec_for_new_nodes() -> None:
     ctx = context(status(made_of("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
     assert new_node(ctx, volume("v"), Command.RECOVER, ctx.node_spec).image_version == "7.0.22"

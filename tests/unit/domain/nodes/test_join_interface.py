@@ -1,4 +1,4 @@
-"""Networks with nodes that have no interface for joiners: who asks them, and where."""
+"""Which port joiners use when some nodes have no join interface."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ NEW = record("new", join_port=8444)
         (record("new", join_port=8444, closed_endpoints=["/node/join"]), record("old"), 8444),
     ],
 )
-def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(
+def test_joiner_uses_the_join_port_only_if_the_client_port_is_closed_or_all_nodes_have_it(
     target: NodeRecord, other: NodeRecord, port: int
 ) -> None:
     assert port_to_join_through(status(target, other), target) == port
@@ -41,7 +41,7 @@ def test_a_joiner_asks_where_every_node_that_may_lead_can_be_asked(
         (record("joiner", join_port=8444, join_address="old:8080", joined_at=START), ["/node/join"]),
     ],
 )
-def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_there(
+def test_new_nodes_refuse_joins_on_the_client_port_unless_a_joiner_may_use_it(
     other: NodeRecord, joins: list[str]
 ) -> None:
     assert endpoints_to_close(status(NEW, other)) == [*joins, "/node/network/nodes/{node_id}"]
@@ -56,16 +56,16 @@ def test_new_nodes_take_no_joins_at_the_clients_port_unless_a_joiner_may_ask_the
         (record("old", ended=end(TerminationEvidence.OUT_OF_SERVICE)), True),
     ],
 )
-def test_the_operators_interface_is_its_own_once_no_older_node_can_run(other: NodeRecord, peers_too: bool) -> None:
+def test_operator_interface_is_closed_to_peers_once_no_older_node_can_run(other: NodeRecord, peers_too: bool) -> None:
     assert wanted_network_policy(status(NEW, other).nodes) == ApplyNetworkPolicy(peers_too)
 
 
-def test_every_pass_asks_for_the_policy() -> None:
+def test_reconcile_applies_the_network_policy() -> None:
     observed = observation(status(record("a"), configuration=configuration("a")), answers=quorum("a"))
     assert ApplyNetworkPolicy(peers_use_operator_interface=True) in decide(observed).effects
 
 
-def test_a_node_keeps_its_interface_for_joiners_through_a_rollback_of_the_operator() -> None:
+def test_join_port_is_restored_from_the_pod_after_an_operator_rollback() -> None:
     made = {"a": replace(pod("a"), join_port=8444), "b": pod("b")}
     observed = observation(status(record("a"), record("b"), configuration=configuration("a", "b")), pods=made)
     assert [node.join_port for node in decide(observed).status.nodes] == [8444, None]

@@ -35,7 +35,9 @@ def degraded(exit_code: int = 134, members: str = "abs", checked: Any = None, **
         pytest.param(degraded(quorum=NO_PRIMARY), False, id="a recovery may follow"),
     ],
 )
-def test_which_volumes_are_measured(status: NetworkStatus, is_measured: bool) -> None:
+def test_volume_of_an_aborted_member_is_measured_once_unless_a_recovery_may_follow(
+    status: NetworkStatus, is_measured: bool
+) -> None:
     assert changes(status) == ([ScrubSpareVolume("v-s", 0)] if is_measured else [])
 
 

@@ -19,7 +19,7 @@ from unit.domain.given import at
     ],
     ids=["none of two networks", "not for long", "one is reached", "one network alone", "nothing", "nothing any more"],
 )
-def test_it_is_cut_off_that_reaches_no_node_of_several_networks(
+def test_operator_is_isolated_when_it_reaches_no_node_of_several_networks(
     networks: int, pods: int, since: float | None, nobody: bool, isolated: bool
 ) -> None:
     operator = OperatorView(networks=networks, pods=pods, unreached_since=at(since) if since is not None else None)
@@ -27,7 +27,7 @@ def test_it_is_cut_off_that_reaches_no_node_of_several_networks(
     assert is_isolated(operator, at(30)) is isolated
 
 
-def test_it_says_who_and_where(wording) -> None:
+def test_isolation_message_names_the_host_of_the_operator(wording) -> None:
     operator = OperatorView(machine="m7", pods=6, networks=2)
     assert "m7" in describe_isolation(operator)
     assert describe_isolation(operator) == wording

@@ -66,7 +66,7 @@ def test_a_pending_node_with_the_name_of_a_terminated_joiner_is_not_abandoned() 
     ("name", "nodes", "removed"),
     [(LOST, 3, "x"), (LOST, 2, "xc"), ("manual", 3, ""), ("manual", 2, "c"), (None, 3, ""), (None, 2, "")],
 )
-def test_only_own_nodes_are_spare_and_the_own_node_without_a_pod_goes_first(name, nodes, removed) -> None:
+def test_only_own_nodes_are_spare_and_the_one_without_a_pod_is_removed_first(name, nodes, removed) -> None:
     ctx = observe(name, nodes=nodes)
     changes = ensure_nodes(ctx, view(ctx))
     assert changes.remove == tuple(map(node_id, removed))

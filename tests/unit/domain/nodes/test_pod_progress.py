@@ -17,18 +17,18 @@ from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.domain.steps.node_records import update_progress
 from unit.domain.given import at, ended_container, pod, record
 
-NOT_YET = ContainerView()
+NOT_STARTED = ContainerView()
 INITIALIZING = ContainerView(waiting_reason="PodInitializing")
 DONE = ContainerView(terminated=Terminated(0))
 
 
-def view(**fields: Any) -> PodView:
-    """A pod that has a machine, and nothing else yet."""
-    known: dict[str, Any] = {"phase": "Pending", "ip": None, "stage": NOT_YET, "ccf": NOT_YET}
+def pending_pod(**fields: Any) -> PodView:
+    """Return a pod that is scheduled but has no IP address or container status yet."""
+    known: dict[str, Any] = {"phase": "Pending", "ip": None, "stage": NOT_STARTED, "ccf": NOT_STARTED}
     return pod("n", **{**known, **fields})
 
 
-def waits(reason: str) -> ContainerView:
+def waiting(reason: str) -> ContainerView:
     return ContainerView(waiting_reason=reason, waiting_message="words")
 
 
@@ -36,33 +36,36 @@ def waits(reason: str) -> ContainerView:
     ("of", "state"),
     [
         (None, PodState.NOT_CREATED),
-        (view(machine=None), PodState.UNSCHEDULED),
-        (view(machine=None, unschedulable="no room"), PodState.UNSCHEDULED),
-        (view(), PodState.ATTACHING),
-        (view(stage=INITIALIZING, ccf=INITIALIZING), PodState.ATTACHING),
-        (view(stage=INITIALIZING, ccf=INITIALIZING, ip="10.0.0.1"), PodState.PULLING),
-        (view(stage=INITIALIZING, ip="10.0.0.1", others={"mesh": ContainerView(running=True)}), PodState.CREATING),
+        (pending_pod(machine=None), PodState.UNSCHEDULED),
+        (pending_pod(machine=None, unschedulable="no room"), PodState.UNSCHEDULED),
+        (pending_pod(), PodState.ATTACHING),
+        (pending_pod(stage=INITIALIZING, ccf=INITIALIZING), PodState.ATTACHING),
+        (pending_pod(stage=INITIALIZING, ccf=INITIALIZING, ip="10.0.0.1"), PodState.PULLING),
         (
-            view(stage=INITIALIZING, ip="10.0.0.1", others={"mesh": ContainerView(running=True, ready=True)}),
+            pending_pod(stage=INITIALIZING, ip="10.0.0.1", others={"mesh": ContainerView(running=True)}),
+            PodState.CREATING,
+        ),
+        (
+            pending_pod(stage=INITIALIZING, ip="10.0.0.1", others={"mesh": ContainerView(running=True, ready=True)}),
             PodState.PULLING,
         ),
-        (view(stage=waits("ImagePullBackOff"), ccf=INITIALIZING), PodState.PULLING),
-        (view(stage=waits("InvalidImageName"), ccf=INITIALIZING), PodState.PULLING),
-        (view(stage=waits("CreateContainerConfigError"), ip="10.0.0.1"), PodState.CREATING),
-        (view(stage=ContainerView(running=True), ip="10.0.0.1"), PodState.STAGING),
-        (view(stage=DONE, ccf=INITIALIZING, ip="10.0.0.1"), PodState.STAGED),
-        (view(stage=DONE, ccf=NOT_YET), PodState.STAGED),
-        (view(stage=DONE, ccf=waits("ErrImagePull"), ip="10.0.0.1"), PodState.PULLING),
-        (view(stage=DONE, ccf=waits("RunContainerError"), ip="10.0.0.1"), PodState.CREATING),
-        (view(stage=DONE, ccf=ContainerView(running=True), phase="Running"), PodState.RUNNING),
-        (view(stage=DONE, ccf=ended_container(), phase="Failed"), PodState.ENDED),
-        (view(stage=ended_container(3), phase="Failed"), PodState.ENDED),
-        (view(phase="Failed"), PodState.REJECTED),
-        (view(phase="Failed", machine=None), PodState.REJECTED),
-        (view(phase="Failed", stage=DONE), PodState.REJECTED),
+        (pending_pod(stage=waiting("ImagePullBackOff"), ccf=INITIALIZING), PodState.PULLING),
+        (pending_pod(stage=waiting("InvalidImageName"), ccf=INITIALIZING), PodState.PULLING),
+        (pending_pod(stage=waiting("CreateContainerConfigError"), ip="10.0.0.1"), PodState.CREATING),
+        (pending_pod(stage=ContainerView(running=True), ip="10.0.0.1"), PodState.STAGING),
+        (pending_pod(stage=DONE, ccf=INITIALIZING, ip="10.0.0.1"), PodState.STAGED),
+        (pending_pod(stage=DONE, ccf=NOT_STARTED), PodState.STAGED),
+        (pending_pod(stage=DONE, ccf=waiting("ErrImagePull"), ip="10.0.0.1"), PodState.PULLING),
+        (pending_pod(stage=DONE, ccf=waiting("RunContainerError"), ip="10.0.0.1"), PodState.CREATING),
+        (pending_pod(stage=DONE, ccf=ContainerView(running=True), phase="Running"), PodState.RUNNING),
+        (pending_pod(stage=DONE, ccf=ended_container(), phase="Failed"), PodState.ENDED),
+        (pending_pod(stage=ended_container(3), phase="Failed"), PodState.ENDED),
+        (pending_pod(phase="Failed"), PodState.REJECTED),
+        (pending_pod(phase="Failed", machine=None), PodState.REJECTED),
+        (pending_pod(phase="Failed", stage=DONE), PodState.REJECTED),
     ],
 )
-def test_the_state_of_a_pod(of: PodView | None, state: PodState) -> None:
+def test_pod_state_is_derived_from_the_phase_and_the_containers(of: PodView | None, state: PodState) -> None:
     assert pod_state(of) is state
     assert describe_state(state)
 
@@ -70,7 +73,7 @@ def test_the_state_of_a_pod(of: PodView | None, state: PodState) -> None:
 RECOVERY = Recovery(start_deadline="10m", candidate_deadline="5m")
 
 
-def noted(
+def with_progress(
     of: NodeRecord,
     pod_view: PodView | None,
     after: float,
@@ -81,88 +84,88 @@ def noted(
     return of
 
 
-def test_a_state_begins_when_it_is_first_seen_and_lasts_until_another_is() -> None:
-    of = noted(record("n", pod_uid=None), None, 0)
+def test_state_timestamp_changes_only_when_the_state_changes() -> None:
+    of = with_progress(record("n", pod_uid=None), None, 0)
     assert (of.state, of.state_since) == (PodState.NOT_CREATED, at(0))
     of.pod_uid = "uid-n"
-    assert noted(of, view(), 10).state_since == at(10)
-    assert noted(of, view(), 20).state_since == at(10)
-    assert noted(of, view(stage=DONE), 30).state_since == at(30)
+    assert with_progress(of, pending_pod(), 10).state_since == at(10)
+    assert with_progress(of, pending_pod(), 20).state_since == at(10)
+    assert with_progress(of, pending_pod(stage=DONE), 30).state_since == at(30)
 
 
-def test_a_pod_that_has_vanished_shows_nothing_new() -> None:
-    of = noted(record("n"), view(stage=DONE), 0)
-    assert noted(of, None, 10).state is PodState.STAGED
+def test_state_is_kept_when_the_pod_disappears() -> None:
+    of = with_progress(record("n"), pending_pod(stage=DONE), 0)
+    assert with_progress(of, None, 10).state is PodState.STAGED
 
 
-STAGING = view(stage=ContainerView(running=True), ip="10.0.0.1")
+STAGING = pending_pod(stage=ContainerView(running=True), ip="10.0.0.1")
 
 
-def test_progress_of_stage_is_noted_when_it_has_come_further_and_not_at_every_pass() -> None:
-    of = noted(record("n"), STAGING, 0)
+def test_staging_progress_is_recorded_at_intervals_and_only_when_it_advances() -> None:
+    of = with_progress(record("n"), STAGING, 0)
     assert of.staged is None
-    assert noted(of, STAGING, 1, ReadProgress(10, 100)).staged is not None
+    assert with_progress(of, STAGING, 1, ReadProgress(10, 100)).staged is not None
 
     def known() -> tuple[int, float]:
         assert of.staged is not None
         return of.staged.done, (of.staged.at - at(0)).total_seconds()
 
     assert known() == (10, 1)
-    noted(of, STAGING, 2, ReadProgress(20, 100))
+    with_progress(of, STAGING, 2, ReadProgress(20, 100))
     assert known() == (10, 1)
-    noted(of, STAGING, 7, ReadProgress(20, 100))
+    with_progress(of, STAGING, 7, ReadProgress(20, 100))
     assert known() == (20, 7)
-    noted(of, STAGING, 60, ReadProgress(20, 100))
-    noted(of, STAGING, 61, None)
+    with_progress(of, STAGING, 60, ReadProgress(20, 100))
+    with_progress(of, STAGING, 61, None)
     assert known() == (20, 7)
-    assert noted(of, view(stage=DONE), 62).staged is None
+    assert with_progress(of, pending_pod(stage=DONE), 62).staged is None
 
 
-def test_where_little_time_is_given_progress_is_noted_the_more_often() -> None:
+def test_staging_progress_is_recorded_more_often_with_short_deadlines() -> None:
     hasty = Recovery(start_deadline="1s", candidate_deadline="2s")
-    of = noted(record("n"), STAGING, 0, ReadProgress(1, 100), hasty)
-    noted(of, STAGING, 0.5, ReadProgress(2, 100), hasty)
+    of = with_progress(record("n"), STAGING, 0, ReadProgress(1, 100), hasty)
+    with_progress(of, STAGING, 0.5, ReadProgress(2, 100), hasty)
     assert of.staged is not None
     assert of.staged.done == 2
 
 
-def too_long(of: NodeRecord, after: float) -> bool:
+def is_overdue(of: NodeRecord, after: float) -> bool:
     return has_waited_too_long(of, RECOVERY, at(after))
 
 
 @pytest.mark.parametrize("state", [PodState.UNSCHEDULED, *sorted(UNTIL_IT_RUNS - {PodState.STAGING})])
-def test_each_state_before_the_start_has_a_deadline_of_its_own(state: PodState) -> None:
+def test_each_state_before_the_start_has_its_own_deadline(state: PodState) -> None:
     of = record("n", state=state, state_since=at(1000))
-    assert not too_long(of, 1600)
-    assert too_long(of, 1601)
+    assert not is_overdue(of, 1600)
+    assert is_overdue(of, 1601)
 
 
 @pytest.mark.parametrize("state", sorted(frozenset(PodState) - UNTIL_IT_RUNS - {PodState.UNSCHEDULED}))
-def test_where_there_is_no_pod_yet_or_the_node_has_started_nothing_is_ended(state: PodState) -> None:
-    assert not too_long(record("n", state=state, state_since=at(0)), 10**9)
+def test_no_deadline_applies_before_the_pod_exists_or_after_the_node_starts(state: PodState) -> None:
+    assert not is_overdue(record("n", state=state, state_since=at(0)), 10**9)
 
 
 @pytest.mark.parametrize(("tries", "limit"), [(0, 600), (1, 1200), (2, 2400), (3, 3600), (60, 3600)])
-def test_each_try_is_given_longer_than_the_one_before(tries: int, limit: int) -> None:
+def test_deadline_doubles_with_each_retry_up_to_a_limit(tries: int, limit: int) -> None:
     of = record("n", state=PodState.STAGED, state_since=at(0), tries=tries)
-    assert not too_long(of, limit)
-    assert too_long(of, limit + 1)
+    assert not is_overdue(of, limit)
+    assert is_overdue(of, limit + 1)
 
 
-def test_stage_may_read_as_long_as_it_comes_further() -> None:
-    of = noted(record("n"), STAGING, 0)
+def test_staging_does_not_time_out_while_it_makes_progress() -> None:
+    of = with_progress(record("n"), STAGING, 0)
     for after in range(0, 10_000, 290):
-        noted(of, STAGING, after, ReadProgress(after, 10_000))
-        assert not too_long(of, after + 300)
-    noted(of, STAGING, 10_000, ReadProgress(10_000, 10_000))
-    assert not too_long(of, 10_300)
-    assert too_long(of, 10_301)
+        with_progress(of, STAGING, after, ReadProgress(after, 10_000))
+        assert not is_overdue(of, after + 300)
+    with_progress(of, STAGING, 10_000, ReadProgress(10_000, 10_000))
+    assert not is_overdue(of, 10_300)
+    assert is_overdue(of, 10_301)
 
 
-def test_stage_that_cannot_be_asked_gets_much_longer() -> None:
-    of = noted(record("n"), STAGING, 0)
-    assert not too_long(of, 3600)
-    assert too_long(of, 3601)
+def test_staging_without_progress_reports_has_a_longer_deadline() -> None:
+    of = with_progress(record("n"), STAGING, 0)
+    assert not is_overdue(of, 3600)
+    assert is_overdue(of, 3601)
 
 
 @pytest.mark.parametrize(
@@ -170,19 +173,19 @@ def test_stage_that_cannot_be_asked_gets_much_longer() -> None:
     [
         (record("n", node_id=None, pod_uid=None), None, False),
         (record("n", node_id=None), None, True),
-        (record("n", node_id=None), view(), False),
-        (record("n", node_id=None), view(stage=DONE), False),
-        (record("n"), view(), True),
-        (record("n", node_id=None, state=PodState.RUNNING), view(), True),
-        (record("n", node_id=None), view(ccf=ContainerView(running=True)), True),
-        (record("n", node_id=None), view(ccf=ended_container()), True),
+        (record("n", node_id=None), pending_pod(), False),
+        (record("n", node_id=None), pending_pod(stage=DONE), False),
+        (record("n"), pending_pod(), True),
+        (record("n", node_id=None, state=PodState.RUNNING), pending_pod(), True),
+        (record("n", node_id=None), pending_pod(ccf=ContainerView(running=True)), True),
+        (record("n", node_id=None), pending_pod(ccf=ended_container()), True),
     ],
     ids=[
         "not created", "its pod has vanished", "nothing yet", "stage has ended", "it has an id", "it ran before",
         "it runs", "it has ended",
     ],
 )  # fmt: skip
-def test_a_node_may_have_started_unless_all_that_would_show_it_is_there_and_does_not(
+def test_node_may_have_started_unless_its_record_and_pod_rule_it_out(
     of: NodeRecord, pod_view: PodView | None, started: bool
 ) -> None:
     assert may_have_started(of, pod_view) is started

@@ -113,7 +113,7 @@ def test_a_joiner_stops_waiting_if_the_spec_no_longer_has_its_suffix(suffix, sto
     assert (waiting.stop is not None) is stopped
 
 
-def test_a_record_that_stays_missing_is_reported(wording) -> None:
+def test_dns_record_that_stays_missing_is_reported(wording) -> None:
     assert not reconcile(Resolution.UNKNOWN, after=60).status.obstacles
     after = reconcile(Resolution.UNKNOWN, after=100).status
     assert [one.reason for one in after.obstacles] == [ObstacleReason.NAME_DOES_NOT_RESOLVE]
@@ -121,7 +121,7 @@ def test_a_record_that_stays_missing_is_reported(wording) -> None:
 
 
 @pytest.mark.parametrize(("suffix", "setting"), [("old.test", "external-dns"), (None, "spec.dnsSuffix")])
-def test_advice_for_a_confidential_joiner_that_does_not_reach_its_target(suffix, setting) -> None:
+def test_confidential_joiner_that_cannot_reach_its_target_gets_dns_advice(suffix, setting) -> None:
     stuck = joiner(dns_suffix=suffix, awaits_dns=None, own_vm=True, unregistered_since=START)
     observed = given.observation(status(record("a", dns_suffix=suffix), stuck), names=NamesView({}, "corp.example"))
     advice = optional(*check_node_names(observed, [stuck])).next_step

@@ -54,165 +54,167 @@ from unit.domain.given import (
 )
 
 A = record("a", command=Command.START)
-CHOSEN = chosen_node("r-a")
+WINNER = chosen_node("r-a")
 
 
-def after_pass(of: NetworkStatus, after: float = 0, **observed: Any) -> Draft:
+def reconcile(of: NetworkStatus, after: float = 0, **observed: Any) -> Draft:
     ctx = context(of, after=after, **observed)
     update_records(ctx)
     return ctx
 
 
-def only(ctx: Draft) -> NodeRecord:
+def only_node(ctx: Draft) -> NodeRecord:
     [found] = ctx.status.nodes
     return found
 
 
-def asked(ctx: Draft, *kinds: type[Effect]) -> list[Effect]:
+def pod_effects(ctx: Draft, *kinds: type[Effect]) -> list[Effect]:
     return [effect for effect in pod_changes(ctx) if isinstance(effect, kinds)]
 
 
-# What is noted of a node
+# Recorded facts about a node
 
 
-def test_the_boot_id_is_that_of_the_machine_while_the_process_ran() -> None:
+def test_boot_id_is_recorded_while_ccf_runs_and_is_kept_after_a_reboot() -> None:
     new = record("a", machine=None)
     waiting = {"a": pod("a", ccf=ContainerView(), stage=ContainerView(running=True))}
-    noted = only(after_pass(status(new), pods=waiting)).machine
+    noted = only_node(reconcile(status(new), pods=waiting)).machine
     assert noted is not None
     assert (noted.name, noted.uid, noted.boot_id) == ("m1", "uid-m1", None)
-    noted = only(after_pass(status(record("a", machine=noted)))).machine
+    noted = only_node(reconcile(status(record("a", machine=noted)))).machine
     assert noted is not None
     assert noted.boot_id == "boot-m1"
     rebooted = {"m1": machine(boot_id="another")}
-    noted = only(after_pass(status(record("a", machine=noted)), machines=rebooted)).machine
+    noted = only_node(reconcile(status(record("a", machine=noted)), machines=rebooted)).machine
     assert noted is not None
     assert noted.boot_id == "boot-m1"
 
 
-def test_that_it_was_seen_to_run_is_noted_once() -> None:
+def test_start_time_is_recorded_once_when_ccf_is_first_seen_running() -> None:
     waiting = {"a": pod("a", ccf=ContainerView(waiting_reason="PodInitializing"))}
-    assert only(after_pass(status(A), pods=waiting)).started_at is None
-    first = after_pass(status(A), after=3)
-    assert only(first).started_at == at(3)
-    assert only(after_pass(first.status, after=9)).started_at == at(3)
+    assert only_node(reconcile(status(A), pods=waiting)).started_at is None
+    first = reconcile(status(A), after=3)
+    assert only_node(first).started_at == at(3)
+    assert only_node(reconcile(first.status, after=9)).started_at == at(3)
 
 
-def test_an_end_first_seen_after_a_reboot_tells_nothing_of_the_disk() -> None:
-    # The operator was away: the machine's boot id now says nothing about the time when the process ran.
-    found = only(after_pass(status(record("a", machine=None)), pods={"a": pod("a", ccf=ended_container())}))
+def test_disk_is_not_assumed_intact_if_the_node_is_first_seen_after_it_terminated() -> None:
+    # The operator was not running, so the host's current boot ID may differ from the one under which CCF ran.
+    found = only_node(reconcile(status(record("a", machine=None)), pods={"a": pod("a", ccf=ended_container())}))
     assert found.ended is not None
     assert not found.ended.disk_kept
 
 
-def test_the_node_id_is_that_of_the_first_contact() -> None:
+def test_node_id_is_recorded_at_first_contact_and_never_overwritten() -> None:
     said = {"a": NodeAnswers(reached=True, node_id=node_id("x"))}
-    assert only(after_pass(status(record("a", node_id=None)), answers=said)).node_id == node_id("x")
-    assert only(after_pass(status(A), answers=said)).node_id == node_id("a")
+    assert only_node(reconcile(status(record("a", node_id=None)), answers=said)).node_id == node_id("x")
+    assert only_node(reconcile(status(A), answers=said)).node_id == node_id("a")
 
 
-def test_its_version_is_the_one_it_says_and_stays_when_it_is_silent() -> None:
+def test_reported_version_is_kept_when_the_node_stops_responding() -> None:
     said = NodeAnswers(reached=True, node_id=node_id("a"), version="ccf-7.0.0")
-    heard = after_pass(status(A), answers={"a": said})
-    assert only(heard).ccf_version == "ccf-7.0.0"
-    assert only(after_pass(heard.status)).ccf_version == "ccf-7.0.0"
+    heard = reconcile(status(A), answers={"a": said})
+    assert only_node(heard).ccf_version == "ccf-7.0.0"
+    assert only_node(reconcile(heard.status)).ccf_version == "ccf-7.0.0"
 
 
-def test_the_id_of_a_node_that_was_never_reached_comes_from_the_services_rows() -> None:
+def test_id_of_an_unreached_node_is_read_from_the_node_table() -> None:
     of = status(A, record("b", node_id=None))
     said = {"a": answers("a", configs=[config("a", "b")], rows={"a": "Trusted", "b": "Trusted"})}
-    assert [r.node_id for r in after_pass(of, answers=said).status.nodes] == [node_id("a"), node_id("b")]
+    assert [r.node_id for r in reconcile(of, answers=said).status.nodes] == [node_id("a"), node_id("b")]
 
 
-def test_so_does_that_of_a_joiner_of_a_service_that_is_being_recovered() -> None:
-    # It was trusted and died between two passes: only whoever waits for it in vain can tell its id.
+def test_id_of_an_unreached_recovery_joiner_is_read_from_the_node_table_of_the_winner() -> None:
+    # The joiner was trusted and terminated between two reconciles. Only the node that waits for it knows its ID.
     winner = record("r-a", command=Command.RECOVER, attempt=1)
     gone = record("j", attempt=1, node_id=None, ended=end())
-    of = status(winner, gone, attempt=attempt(recovered("a", "2.20"), winner=CHOSEN))
+    of = status(winner, gone, attempt=attempt(recovered("a", "2.20"), winner=WINNER))
     rows = {"r-a": "Trusted", "j": "Trusted"}
     said = {"r-a": answers("r-a", configs=[config("r-a"), config("r-a", "j")], key=NEW, rows=rows)}
-    assert [r.node_id for r in after_pass(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
+    assert [r.node_id for r in reconcile(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
 
 
-def test_a_note_goes_when_its_reason_does(wording) -> None:
-    ctx = after_pass(status(A), pods={})
-    assert only(ctx).note
-    assert only(ctx).note == wording
-    assert only(after_pass(ctx.status, pods={"a": pod("a")})).note is None
+def test_note_is_cleared_when_its_cause_disappears(wording) -> None:
+    ctx = reconcile(status(A), pods={})
+    assert only_node(ctx).note
+    assert only_node(ctx).note == wording
+    assert only_node(reconcile(ctx.status, pods={"a": pod("a")})).note is None
 
 
-def test_an_impostor_is_noted_and_changes_nothing_else() -> None:
-    found = only(after_pass(status(A), answers={"a": NodeAnswers(impostor=True, problem="it is node 1234")}))
+def test_impostor_is_noted_and_does_not_change_the_node_id() -> None:
+    found = only_node(reconcile(status(A), answers={"a": NodeAnswers(impostor=True, problem="it is node 1234")}))
     assert "1234" in (found.note or "")
     assert found.node_id == node_id("a")
 
 
-# Ends
+# Termination
 
 
-def test_an_end_is_recorded_once_and_takes_it_from_traffic() -> None:
-    ctx = after_pass(status(record("a", serving=True)), pods={"a": pod("a", ccf=ended_container(137))}, after=3)
-    found = only(ctx)
+def test_termination_is_recorded_once_and_removes_the_node_from_traffic() -> None:
+    ctx = reconcile(status(record("a", serving=True)), pods={"a": pod("a", ccf=ended_container(137))}, after=3)
+    found = only_node(ctx)
     assert (found.serving, found.ended and found.ended.exit_code) == (False, 137)
     assert [effect.reason for effect in ctx.effects if isinstance(effect, PublishEvent)] == ["NodeEnded"]
-    again = after_pass(ctx.status, pods={"a": pod("a", ccf=ended_container(137))}, after=9)
+    again = reconcile(ctx.status, pods={"a": pod("a", ccf=ended_container(137))}, after=9)
     assert again.status == ctx.status
     assert not again.effects
 
 
-def test_a_persons_word_about_a_machine_does_not_end_a_node_that_answers() -> None:
+def test_out_of_service_taint_does_not_prove_termination_of_a_responding_node() -> None:
     tainted = {"m1": machine(out_of_service=True)}
     said = quorum("a")
-    assert only(after_pass(status(A), machines=tainted, answers=said)).ended is None
-    assert only(after_pass(status(A), machines=tainted)).ended is not None
+    assert only_node(reconcile(status(A), machines=tainted, answers=said)).ended is None
+    assert only_node(reconcile(status(A), machines=tainted)).ended is not None
 
 
-def test_a_node_that_was_ended_by_word_and_answers_has_not_ended() -> None:
+def test_termination_based_on_a_taint_is_revoked_when_the_node_responds() -> None:
     gone = record("a", ended=end(TerminationEvidence.OUT_OF_SERVICE))
-    ctx = after_pass(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
-    assert only(ctx).ended is None
+    ctx = reconcile(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
+    assert only_node(ctx).ended is None
     assert [r.reason for r in ctx.effects if isinstance(r, PublishEvent)] == ["NodeReturned"]
 
 
-def test_a_report_of_the_kubelet_stands_whatever_answers() -> None:
+def test_termination_reported_by_the_kubelet_is_kept_despite_a_response() -> None:
     gone = record("a", ended=end())
-    assert only(after_pass(status(gone), pods={"a": pod("a")}, answers=quorum("a"))).ended is not None
+    assert only_node(reconcile(status(gone), pods={"a": pod("a")}, answers=quorum("a"))).ended is not None
 
 
-def test_a_node_given_up_before_its_pod_was_made_has_ended_unless_the_pod_turns_up() -> None:
-    ctx = after_pass(status(record("a", stop="NotNeeded", pod_uid=None)), pods={})
-    assert only(ctx).ended is not None
-    assert only(after_pass(ctx.status, pods={"a": pod("a")})).ended is None
+def test_node_stopped_before_pod_creation_counts_as_terminated_unless_the_pod_appears() -> None:
+    ctx = reconcile(status(record("a", stop="NotNeeded", pod_uid=None)), pods={})
+    assert only_node(ctx).ended is not None
+    assert only_node(reconcile(ctx.status, pods={"a": pod("a")})).ended is None
 
 
-def test_another_pod_of_its_name_is_not_the_node() -> None:
+def test_pod_with_the_same_name_and_another_uid_is_ignored() -> None:
     impostor = pod("a", uid="another", ccf=ended_container())
-    assert only(after_pass(status(A), pods={"a": impostor})).ended is None
+    assert only_node(reconcile(status(A), pods={"a": impostor})).ended is None
     gone = record("a", ended=end(), stop="Fenced")
-    assert only(after_pass(status(gone), pods={"a": impostor})).released
+    assert only_node(reconcile(status(gone), pods={"a": impostor})).released
 
 
 def rejected(**fields: Any) -> PodView:
-    return pod("a", **{"phase": "Failed", "reason": "NodeAffinity", "stage": NOTHING, "ccf": NOTHING, **fields})
+    return pod("a", **{"phase": "Failed", "reason": "NodeAffinity", "stage": NO_STATUS, "ccf": NO_STATUS, **fields})
 
 
-NOTHING = ContainerView()
+NO_STATUS = ContainerView()
 
 
-def test_what_was_taken_for_never_started_and_has_run_has_not_ended() -> None:
+def test_never_started_evidence_is_revoked_once_the_node_has_an_id() -> None:
     taken = record("a", node_id=None, ended=end(TerminationEvidence.NEVER_STARTED))
     learned = taken.model_copy(update={"node_id": node_id("a")})
-    assert only(after_pass(status(taken), pods={"a": rejected()})).ended is not None
-    assert only(after_pass(status(learned), pods={"a": rejected()})).ended is None
+    assert only_node(reconcile(status(taken), pods={"a": rejected()})).ended is not None
+    assert only_node(reconcile(status(learned), pods={"a": rejected()})).ended is None
 
 
-def test_what_may_have_run_unseen_is_ended_by_more_when_that_comes() -> None:
-    first = after_pass(status(record("a", node_id=None)), pods={"a": rejected()})
+def test_uncertain_never_started_evidence_is_replaced_by_stronger_evidence() -> None:
+    first = reconcile(status(record("a", node_id=None)), pods={"a": rejected()})
     assert [e.reason for e in first.effects if isinstance(e, PublishEvent)] == ["NodeEnded"]
-    again = after_pass(first.status, pods={"a": rejected()}, after=9)
+    again = reconcile(first.status, pods={"a": rejected()}, after=9)
     assert again.status.nodes == first.status.nodes
-    report = only(after_pass(first.status, pods={"a": rejected(ccf=ended_container(0))})).ended
-    word = only(after_pass(first.status, pods={"a": rejected()}, machines={"m1": machine(out_of_service=True)})).ended
+    report = only_node(reconcile(first.status, pods={"a": rejected(ccf=ended_container(0))})).ended
+    word = only_node(
+        reconcile(first.status, pods={"a": rejected()}, machines={"m1": machine(out_of_service=True)})
+    ).ended
     assert report is not None
     assert word is not None
     assert (report.evidence, word.evidence) == (
@@ -222,15 +224,15 @@ def test_what_may_have_run_unseen_is_ended_by_more_when_that_comes() -> None:
     assert not report.unseen
 
 
-def test_a_rejected_pods_address_may_be_anothers_by_now() -> None:
+def test_impostor_at_the_address_of_a_rejected_pod_is_not_reported() -> None:
     said = {"a": NodeAnswers(impostor=True, problem="it is node 1234")}
-    assert "1234" not in (only(after_pass(status(A), pods={"a": rejected()}, answers=said)).note or "")
+    assert "1234" not in (only_node(reconcile(status(A), pods={"a": rejected()}, answers=said)).note or "")
 
 
-def test_where_a_node_ran_is_remembered() -> None:
-    first = after_pass(status(A))
-    assert only(first).pod_ip == "10.0.0.1"
-    assert only(after_pass(first.status, pods={"a": rejected(ip=None)})).pod_ip == "10.0.0.1"
+def test_pod_ip_is_kept_after_the_pod_loses_it() -> None:
+    first = reconcile(status(A))
+    assert only_node(first).pod_ip == "10.0.0.1"
+    assert only_node(reconcile(first.status, pods={"a": rejected(ip=None)})).pod_ip == "10.0.0.1"
 
 
 # Pods
@@ -243,12 +245,12 @@ def test_a_planned_node_gets_its_volume_and_its_pod() -> None:
 
 
 @pytest.mark.parametrize("heard", [True, False])
-def test_a_node_that_has_answered_since_its_machine_was_registered_anew_may_be_silent(heard: bool) -> None:
+def test_node_that_responded_after_its_host_was_registered_again_is_not_marked_terminated(heard: bool) -> None:
     pods, machines = {"a": pod("a")}, {"m1": machine(uid="another", boot_id="another")}
     said = {"a": answers("a")} if heard else {}
-    first = after_pass(status(record("a", machine=on())), answers=said, pods=pods, machines=machines)
-    assert (only(first).ended is None) is heard
-    assert (only(after_pass(first.status, pods=pods, machines=machines)).ended is None) is heard
+    first = reconcile(status(record("a", machine=on())), answers=said, pods=pods, machines=machines)
+    assert (only_node(first).ended is None) is heard
+    assert (only_node(reconcile(first.status, pods=pods, machines=machines)).ended is None) is heard
 
 
 @pytest.mark.parametrize(
@@ -262,30 +264,28 @@ def test_a_node_that_has_answered_since_its_machine_was_registered_anew_may_be_s
     ],
     ids=["the same boot", "it has booted", "it does not report", "the word is given again", "the pod is gone"],
 )
-def test_a_machine_that_its_kubelet_has_registered_again_is_the_same(
+def test_host_registered_again_with_the_same_boot_id_and_pod_does_not_prove_termination(
     there: MachineView, of: PodView | None, ended: bool
 ) -> None:
-    ctx = after_pass(
-        status(record("a", machine=on())), pods={"a": of} if of is not None else {}, machines={"m1": there}
-    )
-    assert (only(ctx).ended is not None) is ended
+    ctx = reconcile(status(record("a", machine=on())), pods={"a": of} if of is not None else {}, machines={"m1": there})
+    assert (only_node(ctx).ended is not None) is ended
 
 
-def test_a_pod_never_changes_its_machine() -> None:
-    ctx = after_pass(status(record("a", machine=on("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()})
-    assert only(ctx).machine == on()
-    assert only(ctx).ended is None
+def test_wrong_host_in_the_record_is_corrected_from_the_pod() -> None:
+    ctx = reconcile(status(record("a", machine=on("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()})
+    assert only_node(ctx).machine == on()
+    assert only_node(ctx).ended is None
 
 
 @pytest.mark.parametrize("ended", [end(), None])
-def test_a_candidate_is_not_made_beside_a_node_that_has_returned(ended: Ended | None) -> None:
+def test_candidate_is_not_created_while_the_previous_node_of_its_volume_is_alive(ended: Ended | None) -> None:
     planned = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, pod_uid=None)
     ctx = context(status(record("a", ended=ended), planned), pods={"a": pod("a")})
-    assert asked(ctx, CreateNode) == ([CreateNode("r-a")] if ended else [])
+    assert pod_effects(ctx, CreateNode) == ([CreateNode("r-a")] if ended else [])
 
 
-def test_a_claim_that_was_there_is_never_made_anew() -> None:
-    # An empty volume under the name of one that held a ledger would look like a ledger that has vanished.
+def test_deleted_pvc_is_never_recreated() -> None:
+    # An empty PVC with the name of the original would look as if its ledger had disappeared.
     ctx = context(status(record("a", pod_uid=None, node_id=None)), pods={}, claims={})
     assert list(pod_changes(ctx)) == [CreateNode("a")]
 
@@ -298,57 +298,57 @@ def test_a_claim_that_was_there_is_never_made_anew() -> None:
         pytest.param({"logLevel": "Debug"}, {}, False, id="an earlier operator planned it"),
     ],
 )
-def test_a_joiner_is_given_up_where_the_spec_it_was_planned_from_is_no_more(
+def test_pending_joiner_is_stopped_when_the_spec_it_was_planned_from_is_unavailable(
     now: dict[str, Any], planned: dict[str, Any], given_up: bool
 ) -> None:
-    """Whoever leads, or nobody."""
+    """This applies with or without a primary."""
     spec_digest = {"spec_digest": pod_spec_digest(spec()), "entrypoint": spec().command, **planned}
     ctx = context(status(record("j", pod_uid=None, node_id=None, **spec_digest)), spec=spec(**now), pods={})
-    assert joiners_without_spec(ctx) == ([only(ctx)] if given_up else [])
-    assert asked(ctx, CreateNode) == ([] if given_up else [CreateNode("j")])
+    assert joiners_without_spec(ctx) == ([only_node(ctx)] if given_up else [])
+    assert pod_effects(ctx, CreateNode) == ([] if given_up else [CreateNode("j")])
 
 
-def test_a_pod_that_was_there_is_never_made_anew() -> None:
+def test_deleted_pod_is_never_recreated() -> None:
     ctx = context(status(A), pods={})
     assert not list(pod_changes(ctx))
 
 
 @pytest.mark.parametrize(("stop", "grace_seconds"), [("Loser", 2), ("Fenced", None), ("Retired", None)])
-def test_only_a_losing_candidate_is_not_given_its_time_to_end(stop: str, grace_seconds: int | None) -> None:
-    ctx = after_pass(status(record("a", stop=stop)), pods={"a": pod("a")})
+def test_only_a_losing_candidate_gets_a_short_grace_period(stop: str, grace_seconds: int | None) -> None:
+    ctx = reconcile(status(record("a", stop=stop)), pods={"a": pod("a")})
     assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a", grace_seconds)]
 
 
-def test_a_stopped_node_is_deleted_by_uid_and_released_only_when_its_end_is_on_record() -> None:
+def test_stopped_node_is_deleted_by_uid_and_released_after_its_termination_is_recorded() -> None:
     of = status(record("a", stop="Fenced"))
-    ctx = after_pass(of, pods={"a": pod("a")})
+    ctx = reconcile(of, pods={"a": pod("a")})
     assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a")]
-    ctx = after_pass(of, pods={"a": pod("a", deleting=True)})
+    ctx = reconcile(of, pods={"a": pod("a", deleting=True)})
     assert not list(pod_changes(ctx))
-    ctx = after_pass(of, pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
-    assert asked(ctx, ReleasePod, DeletePod) == [ReleasePod("a", "uid-a")]
+    ctx = reconcile(of, pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
+    assert pod_effects(ctx, ReleasePod, DeletePod) == [ReleasePod("a", "uid-a")]
 
 
-def test_a_pod_deleted_by_hand_is_released_after_its_end_is_on_record() -> None:
-    ctx = after_pass(status(A), pods={"a": pod("a", deleting=True)})
+def test_manually_deleted_pod_is_released_after_its_termination_is_recorded() -> None:
+    ctx = reconcile(status(A), pods={"a": pod("a", deleting=True)})
     assert not list(pod_changes(ctx)), "its process may still run"
-    ctx = after_pass(status(A), pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
-    assert asked(ctx, ReleasePod) == [ReleasePod("a", "uid-a")]
-    ctx = after_pass(ctx.status, pods={}, config_maps=frozenset({"a"}))
-    assert only(ctx).released
-    assert asked(ctx, DeleteConfigMap) == [DeleteConfigMap("a")]
+    ctx = reconcile(status(A), pods={"a": pod("a", deleting=True, ccf=ended_container(0))})
+    assert pod_effects(ctx, ReleasePod) == [ReleasePod("a", "uid-a")]
+    ctx = reconcile(ctx.status, pods={}, config_maps=frozenset({"a"}))
+    assert only_node(ctx).released
+    assert pod_effects(ctx, DeleteConfigMap) == [DeleteConfigMap("a")]
 
 
-def test_a_dead_members_pod_stays_as_evidence() -> None:
-    ctx = after_pass(status(A), pods={"a": pod("a", ccf=ended_container())})
-    assert not asked(ctx, ReleasePod, DeletePod)
+def test_pod_of_a_terminated_member_is_kept_as_evidence() -> None:
+    ctx = reconcile(status(A), pods={"a": pod("a", ccf=ended_container())})
+    assert not pod_effects(ctx, ReleasePod, DeletePod)
 
 
 def stray(name: str = "bank-0f1e2-7", **fields: Any) -> dict[str, Any]:
     return {"pods": {"a": pod("a"), name: pod(name, labels={labels.VOLUME: "v-x"}, **fields)}}
 
 
-def test_a_pod_that_turns_up_after_its_node_was_forgotten_is_ended_and_released() -> None:
+def test_pod_that_appears_after_its_record_was_removed_is_deleted_and_released() -> None:
     ctx = context(status(A), **stray())
     assert list(pod_changes(ctx)) == [DeletePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
     ctx = context(status(A), **stray(deleting=True))
@@ -357,13 +357,13 @@ def test_a_pod_that_turns_up_after_its_node_was_forgotten_is_ended_and_released(
     assert list(pod_changes(ctx)) == [ReleasePod("bank-0f1e2-7", "uid-bank-0f1e2-7")]
 
 
-def test_a_pod_whose_number_was_never_given_out_is_not_ours_to_end() -> None:
+def test_pod_with_an_unassigned_name_or_another_owner_is_not_deleted() -> None:
     for pod_view in (stray("bank-0f1e2-100"), stray("bank-other"), stray(owner_uid="another network")):
         ctx = context(status(A), **pod_view)
         assert not list(pod_changes(ctx))
 
 
-def test_a_status_that_knows_of_nothing_does_not_say_that_a_node_is_forgotten() -> None:
+def test_empty_status_does_not_cause_unrecorded_pods_to_be_deleted() -> None:
     knows_nothing = NetworkStatus(counters=status().counters)
     ctx = context(knows_nothing, config_maps=frozenset({"bank-0f1e2-7"}), **stray(ccf=ended_container()))
     assert not list(pod_changes(ctx))
@@ -379,7 +379,7 @@ def test_a_status_that_knows_of_nothing_does_not_say_that_a_node_is_forgotten() 
         ({"finalizers": (), "owner_uid": "another network"}, False),
     ],
 )
-def test_a_pod_that_has_lost_its_finalizer_gets_it_again(fields: dict[str, Any], held: bool) -> None:
+def test_missing_pod_finalizer_is_restored(fields: dict[str, Any], held: bool) -> None:
     ctx = context(status(A), pods={"a": pod("a", **fields)})
     assert (HoldPod("a", "uid-a") in list(pod_changes(ctx))) is held
 
@@ -394,9 +394,7 @@ def test_a_pod_that_has_lost_its_finalizer_gets_it_again(fields: dict[str, Any],
         ({"stage": ended_container(0), "ccf": ContainerView(running=True)}, False),
     ],
 )
-def test_a_configuration_that_is_deleted_before_it_is_mounted_is_made_again(
-    fields: dict[str, Any], again: bool
-) -> None:
+def test_config_map_deleted_before_it_is_mounted_is_recreated(fields: dict[str, Any], again: bool) -> None:
     new = record("a", node_id=None, machine=None)
     waits = {"stage": ContainerView(), "ccf": ContainerView(), "phase": "Pending", **fields}
     for there, made in ((frozenset[str](), again), (frozenset({"a"}), False)):
@@ -411,7 +409,7 @@ def changed_labels(ctx: Draft) -> dict[str, dict[str, str | None]]:
     return {e.pod: dict(e.labels) for e in label_changes(ctx)}
 
 
-def test_the_trusted_and_the_serving_are_labelled_and_a_label_that_is_right_is_left_alone() -> None:
+def test_trusted_and_traffic_labels_are_set_only_when_missing() -> None:
     of = status(record("a", serving=True), record("b"), configuration=configuration("a"))
     right = {labels.TRAFFIC: "true", labels.TRUSTED: "true", labels.ROLE: "node"}
     made = {name: {k: v for k, v in labels_of(record(name)).items() if k != labels.ROLE} for name in ("a", "b")}
@@ -420,13 +418,14 @@ def test_the_trusted_and_the_serving_are_labelled_and_a_label_that_is_right_is_l
     assert changed_labels(context(of, pods={**pods, "a": pod("a", labels={**made["a"], **right})})) == {}
 
 
-def test_a_retired_node_stays_under_the_budget_for_kubernetes_would_go_on_counting_it() -> None:
+def test_retired_node_keeps_the_trusted_label_for_the_disruption_budget() -> None:
+    """Kubernetes would continue to count the pod if the label were removed."""
     of = status(record("a"), configuration=configuration("b"))
     retired = pod("a", labels={**labels_of(record("a")), labels.TRUSTED: "true"})
     assert changed_labels(context(of, pods={"a": retired})) == {}
 
 
-def test_labels_that_others_have_changed_are_put_back() -> None:
+def test_removed_or_changed_labels_are_restored() -> None:
     of = status(record("a"))
     made = labels_of(record("a"))
     for key in made:
@@ -437,75 +436,81 @@ def test_labels_that_others_have_changed_are_put_back() -> None:
     assert changed_labels(context(of, pods={"a": theirs})) == {"a": ours}
 
 
-def test_what_a_pod_says_of_its_node_is_not_overwritten_by_what_is_on_record() -> None:
-    """It is evidence where a status is older than what runs."""
+def test_generation_and_volume_labels_are_not_overwritten_from_the_status() -> None:
+    """These labels are evidence when the status is older than the running pods."""
     made = {**labels_of(record("a")), labels.GENERATION: "7", labels.VOLUME: "v-other"}
     assert changed_labels(context(status(record("a")), pods={"a": pod("a", labels=made)})) == {}
 
 
-def test_in_a_recovery_the_trusted_are_those_of_the_recovering_network() -> None:
+def test_nodes_of_the_recovering_network_get_the_trusted_label() -> None:
     joiner = record("j", attempt=1)
     winner = record("r-a", attempt=1, command=Command.RECOVER)
     of = status(
         joiner,
         winner,
         configuration=configuration("a", "b", "c"),
-        attempt=attempt(recovered("a", "2.20"), winner=CHOSEN, network=configuration("r-a", "j")),
+        attempt=attempt(recovered("a", "2.20"), winner=WINNER, network=configuration("r-a", "j")),
     )
     found = changed_labels(context(of))
     assert found["j"] == {labels.TRUSTED: "true"}
     assert found["r-a"] == {labels.TRUSTED: "true", labels.ROLE: "winner"}
 
 
-# Forgetting
+# Removal of records
 
 
-def kept(of: NetworkStatus, *, led: bool = True, **observed: Any) -> set[str]:
+def kept_records(of: NetworkStatus, *, led: bool = True, **observed: Any) -> set[str]:
     said = quorum("a") if led else {}
     ctx = context(of, answers=said, **observed)
     return {r.name for r in needed_records(ctx, led=view(ctx).primary is not None)}
 
 
-def gone(name: str, **fields: Any) -> NodeRecord:
+def released_node(name: str, **fields: Any) -> NodeRecord:
     return record(name, ended=end(), released=True, stop="Retired", **fields)
 
 
-def test_a_node_that_is_gone_is_forgotten_once_no_configuration_names_it() -> None:
-    assert kept(status(A, gone("b"), configuration=configuration("a"))) == {"a"}
-    assert kept(status(A, gone("b"), configuration=configuration("a", "b"))) == {"a", "b"}
-    assert kept(status(A, gone("b"), configuration=configuration("a", pending=["ab"]))) == {"a", "b"}
+def test_record_of_a_released_node_is_removed_once_no_configuration_includes_it() -> None:
+    assert kept_records(status(A, released_node("b"), configuration=configuration("a"))) == {"a"}
+    assert kept_records(status(A, released_node("b"), configuration=configuration("a", "b"))) == {"a", "b"}
+    assert kept_records(status(A, released_node("b"), configuration=configuration("a", pending=["ab"]))) == {"a", "b"}
 
 
-def test_how_the_first_node_ended_is_kept_until_the_service_was_met() -> None:
-    first, again = (gone(name, command=Command.START) for name in "ab")
-    assert kept(status(first, again, service=ServiceStatus())) == {"b"}
-    assert kept(status(first, again)) == set()
+def test_latest_first_node_record_is_kept_until_the_service_is_identified() -> None:
+    first, again = (released_node(name, command=Command.START) for name in "ab")
+    assert kept_records(status(first, again, service=ServiceStatus())) == {"b"}
+    assert kept_records(status(first, again)) == set()
 
 
-def test_not_before_its_pod_and_configuration_are_gone() -> None:
+def test_record_is_kept_until_its_pod_and_config_map_are_gone() -> None:
     of = status(A, record("b", ended=end()), configuration=configuration("a"))
-    assert kept(of) == {"a", "b"}
-    assert kept(status(A, gone("b"), configuration=configuration("a")), config_maps=frozenset({"b"})) == {"a", "b"}
+    assert kept_records(of) == {"a", "b"}
+    assert kept_records(
+        status(A, released_node("b"), configuration=configuration("a")), config_maps=frozenset({"b"})
+    ) == {"a", "b"}
 
 
-def test_a_joiner_that_ran_is_kept_until_a_primary_has_told_that_it_is_in_no_configuration() -> None:
-    of = status(A, gone("b"), configuration=configuration("a"))
-    assert kept(of, led=False) == {"a", "b"}
+def test_record_of_a_joiner_that_ran_is_kept_until_a_primary_confirms_it_is_not_a_member() -> None:
+    of = status(A, released_node("b"), configuration=configuration("a"))
+    assert kept_records(of, led=False) == {"a", "b"}
     never = record("b", ended=end(TerminationEvidence.NEVER_STARTED), released=True, stop="NotNeeded")
-    assert kept(status(A, never, configuration=configuration("a")), led=False) == {"a"}
+    assert kept_records(status(A, never, configuration=configuration("a")), led=False) == {"a"}
 
 
-def test_during_a_recovery_candidates_and_the_lost_configuration_are_kept() -> None:
+def test_recovery_keeps_the_records_of_candidates_and_of_the_lost_configuration() -> None:
     running = attempt(candidate("a"), members="abc")
     of = status(
-        gone("a"), gone("r-a", command=Command.RECOVER, attempt=1), gone("j", attempt=1), gone("z"), attempt=running
+        released_node("a"),
+        released_node("r-a", command=Command.RECOVER, attempt=1),
+        released_node("j", attempt=1),
+        released_node("z"),
+        attempt=running,
     )
-    assert kept(of, led=False) == {"a", "r-a", "j", "z"}
+    assert kept_records(of, led=False) == {"a", "r-a", "j", "z"}
     tried_again = attempt(candidate("a", node="r-a2"), members="abc")
-    assert "r-a" not in kept(of.model_copy(update={"attempt": tried_again}), led=False)
+    assert "r-a" not in kept_records(of.model_copy(update={"attempt": tried_again}), led=False)
 
 
-def test_what_a_prior_network_was_made_of_is_kept() -> None:
+def test_node_records_of_a_prior_network_are_kept() -> None:
     prior = PriorNetwork(
         opening=Opening.DOUBTFUL,
         attempt=1,
@@ -515,12 +520,15 @@ def test_what_a_prior_network_was_made_of_is_kept() -> None:
         configuration=configuration("w"),
     )
     of = status(
-        A, gone("w", command=Command.RECOVER, attempt=1), configuration=configuration("a"), prior_networks=[prior]
+        A,
+        released_node("w", command=Command.RECOVER, attempt=1),
+        configuration=configuration("a"),
+        prior_networks=[prior],
     )
-    assert kept(of) == {"a", "w"}
+    assert kept_records(of) == {"a", "w"}
 
 
-def test_claims_are_known_by_their_uid() -> None:
+def test_pvcs_are_identified_by_uid() -> None:
     of = status(A)
     assert context(of).claim("v-a") is not None
     assert context(of, claims={"v-a": claim("v-a", uid="another")}).claim("v-a") is None

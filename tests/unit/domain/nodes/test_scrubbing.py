@@ -76,7 +76,7 @@ from unit.domain.nodes.scrubbed_network import (
         "another node wrote it then",
     ],
 )
-def test_when_a_volume_is_scrubbed(
+def test_volume_is_scrubbed_after_enough_ledger_growth_or_after_the_interval(
     given: tuple[LedgerCheck | None, LedgerCheck | None, int], seconds: float, expected: list[Effect]
 ) -> None:
     one, other, committed = given
@@ -88,7 +88,9 @@ def test_when_a_volume_is_scrubbed(
     [(50, HOUR, [ScrubVolume("b")]), (50, HOUR - 1, []), (51, HOUR, [])],
     ids=["it has none that is nearly as new", "it was read not long ago", "it has"],
 )
-def test_a_volume_is_brought_the_snapshot_that_another_has(newest: int, seconds: float, expected: list[Effect]) -> None:
+def test_volume_is_scrubbed_when_another_volume_has_a_much_newer_snapshot(
+    newest: int, seconds: float, expected: list[Effect]
+) -> None:
     of = network(check(newest_snapshot=150), check(newest_snapshot=newest), committed=99)
     assert changes(of, after=seconds, storage={"scrubInterval": "24h"}) == expected
 
@@ -98,7 +100,7 @@ def test_a_volume_is_brought_the_snapshot_that_another_has(newest: int, seconds:
     [("7.0.22", None, [ScrubVolume("a")]), ("7.0.22", 40, [ScrubVolume("b")]), ("6.0.28", None, [])],
     ids=["an upgrade waits for a snapshot", "the next primary needs it, too", "none is needed"],
 )
-def test_a_snapshot_that_an_upgrade_waits_for_is_soon_noticed(
+def test_volume_is_scrubbed_early_when_an_upgrade_waits_for_a_snapshot(
     image: str, newest: int | None, expected: list[Effect]
 ) -> None:
     written = LedgerVersions(oldest="6.0.28", newest="6.0.28", running="6.0.28")
@@ -108,8 +110,8 @@ def test_a_snapshot_that_an_upgrade_waits_for_is_soon_noticed(
     assert list(scrub_changes(context(of, now=at(600), spec=wanted, claims=claims))) == expected
 
 
-def test_a_node_that_was_spared_the_old_ledger_has_it_read_soon() -> None:
-    """Nothing is removed so soon, whatever may go later: somebody may still regret a recovery."""
+def test_reused_volume_is_fully_scrubbed_early_without_removing_generations() -> None:
+    """Removal waits for the scrub interval, because an administrator may still want to undo a recovery."""
     nodes = [record("a", serving=True, joined_at=START, generation=1)]
     of = network(committed=500, nodes=nodes)
     of.volumes[0].lineage = [1]
@@ -119,12 +121,12 @@ def test_a_node_that_was_spared_the_old_ledger_has_it_read_soon() -> None:
 
 
 @pytest.mark.parametrize(("committed", "expected"), [(163, []), (164, [ScrubVolume("a")])])
-def test_a_ledger_of_large_entries_is_read_after_fewer_of_them(committed: int, expected: list[Effect]) -> None:
+def test_ledger_with_large_entries_is_scrubbed_after_fewer_transactions(committed: int, expected: list[Effect]) -> None:
     large = check(committed="2.100", up_to="2.100", ledger_bytes=100 << 20)
     assert changes(network(large, large, committed=committed), after=600) == expected
 
 
-def test_one_volume_after_the_other() -> None:
+def test_only_one_volume_is_scrubbed_at_a_time() -> None:
     assert changes(network(committed=500), scrubber()) == []
 
 
@@ -137,14 +139,14 @@ def test_one_volume_after_the_other() -> None:
     ],
     ids=["degraded", "in a recovery", "without a quorum"],
 )
-def test_it_is_in_nobodys_way(busy: dict[str, Any]) -> None:
+def test_scrubbing_stops_when_the_network_is_degraded_recovering_or_without_quorum(busy: dict[str, Any]) -> None:
     of = network(committed=500, **busy)
     assert changes(of) == []
     assert changes(of, scrubber()) == [DeletePod(SCRUB, f"uid-{SCRUB}")]
 
 
 def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
-    """Since the start; `a` has a generation that is not needed."""
+    """Return a network that has been degraded since START. The volume of `a` has an unneeded generation."""
     nodes = [record("a", serving=True, joined_at=START, generation=1), *others]
     of = network(committed=500, nodes=nodes, **{"phase": Phase.DEGRADED, "phase_since": START, **fields})
     of.volumes[0].lineage = [1]
@@ -163,7 +165,7 @@ def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
         pytest.param(degraded(quorum=QuorumStatus(unseen_since=START)), False, id="without a quorum"),
     ],
 )
-def test_a_network_that_stays_degraded_is_read_and_no_generation_is_removed(of: NetworkStatus, reads: bool) -> None:
+def test_network_that_stays_degraded_is_scrubbed_without_removing_generations(of: NetworkStatus, reads: bool) -> None:
     tidy = {**HOURLY, "retention": "KeepLineages"}
     assert changes(of, after=HOUR, storage=tidy) == ([ScrubVolume("a", whole=True)] if reads else [])
     assert changes(of, scrubber(created_at=at(HOUR)), after=HOUR) == (
@@ -171,25 +173,27 @@ def test_a_network_that_stays_degraded_is_read_and_no_generation_is_removed(of: 
     )
 
 
-def test_growth_alone_has_no_degraded_network_read() -> None:
+def test_ledger_growth_alone_does_not_trigger_a_scrub_in_a_degraded_network() -> None:
     assert changes(degraded(), after=HOUR, storage={"scrubInterval": "24h"}) == []
 
 
 @pytest.mark.parametrize(
     "storage", [{"scrubInterval": "0s"}, {"accessMode": "ReadWriteOncePod"}], ids=["switched off", "one pod alone"]
 )
-def test_volumes_that_are_never_scrubbed(storage: dict[str, str]) -> None:
+def test_zero_interval_or_read_write_once_pod_disables_scrubbing(storage: dict[str, str]) -> None:
     assert changes(network(committed=500), storage=storage, after=100 * HOUR) == []
 
 
-def ended(report: ScrubReport | None, message: str = "", **fields: Any) -> PodView:
+def finished_scrubber(report: ScrubReport | None, message: str = "", **fields: Any) -> PodView:
     said = dump_report(report) if report is not None else message
     end = Terminated(0 if report is not None else 1, message=said, finished_at=at(50))
     return scrubber(phase="Succeeded", scanner=ContainerView(terminated=end), **fields)
 
 
-def test_what_it_has_found_is_on_record_before_it_goes() -> None:
-    ctx = context_with(network(committed=500), ended(report(proven_snapshots=(400,), unproven_snapshots=(490,))))
+def test_scrub_result_is_recorded_before_the_pod_is_deleted() -> None:
+    ctx = context_with(
+        network(committed=500), finished_scrubber(report(proven_snapshots=(400,), unproven_snapshots=(490,)))
+    )
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
     assert found is not None
@@ -200,23 +204,23 @@ def test_what_it_has_found_is_on_record_before_it_goes() -> None:
     assert list(scrub_changes(ctx)) == [DeletePod(SCRUB, f"uid-{SCRUB}"), ScrubVolume("b")]
 
 
-def test_damage_is_told_once_and_by_volume() -> None:
-    ctx = context_with(network(), ended(report(damage="ledger_1-9.committed: …")))
+def test_damage_is_reported_once_for_the_affected_volume() -> None:
+    ctx = context_with(network(), finished_scrubber(report(damage="ledger_1-9.committed: …")))
     update_ledger_checks(ctx)
     update_ledger_checks(ctx)
     assert damaged_volumes(ctx.status) == {"v-a": "ledger_1-9.committed: …"}
     assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
 
 
-def test_closed_files_that_are_gone_are_damage_though_nothing_tells_of_them(wording) -> None:
-    ctx = context_with(network(check(up_to="2.490"), None, committed=500), ended(report()))
+def test_missing_committed_files_count_as_damage_even_if_the_scrubber_reports_none(wording) -> None:
+    ctx = context_with(network(check(up_to="2.490"), None, committed=500), finished_scrubber(report()))
     update_ledger_checks(ctx)
     assert "2.490" in damaged_volumes(ctx.status)["v-a"]
     assert damaged_volumes(ctx.status) == wording
 
 
-def test_damage_is_that_of_the_node_that_wrote_it() -> None:
-    """Another one on the same volume has a copy of its own."""
+def test_damage_in_an_earlier_generation_does_not_apply_to_the_current_node() -> None:
+    """A later node on the same volume has its own copy of the ledger."""
     newer = [record("a", serving=True, joined_at=START, generation=1), NODES[1]]
     assert damaged_volumes(context_with(network(check(damage="…"), None, nodes=newer)).status) == {}
 
@@ -224,14 +228,12 @@ def test_damage_is_that_of_the_node_that_wrote_it() -> None:
 @pytest.mark.parametrize(
     ("over", "after", "why"),
     [
-        (ended(None, "PermissionError: gen-0"), 60, "PermissionError: gen-0"),
+        (finished_scrubber(None, "PermissionError: gen-0"), 60, "PermissionError: gen-0"),
         (scrubber(phase="Pending", scanner=ContainerView(waiting_reason="ImagePullBackOff")), 601, ""),
     ],
     ids=["not allowed to read", "without an image"],
 )
-def test_one_that_cannot_read_is_not_followed_by_another_at_once(
-    over: PodView, after: float, why: str, wording
-) -> None:
+def test_failed_scrub_is_recorded_and_not_retried_immediately(over: PodView, after: float, why: str, wording) -> None:
     ctx = context_with(network(check(whole_at=None, at=at(-5000)), None, committed=500), over, after=after)
     update_ledger_checks(ctx)
     found = ctx.status.volumes[0].check
@@ -256,7 +258,7 @@ def test_one_that_cannot_read_is_not_followed_by_another_at_once(
         pytest.param(None, 600 + 3 * HOUR + 1, True, id="too late even so"),
     ],
 )
-def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
+def test_stuck_scrubber_times_out_and_the_next_volume_is_scrubbed(
     ledger: int | None, after: float, given_up: bool, wording
 ) -> None:
     of = network(check(at=at(-5000), ledger_bytes=ledger), None)
@@ -280,7 +282,7 @@ def test_one_that_hangs_is_told_and_the_next_volume_has_its_turn(
         (ScrubFailure.DISK_ERROR, ExitCode.FAILED, False),
     ],
 )
-def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
+def test_two_consecutive_disk_errors_mark_the_ledger_as_damaged(
     before: ScrubFailure | None, now: ExitCode, damaged: bool
 ) -> None:
     failed = scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(now, finished_at=at(50))))
@@ -289,7 +291,7 @@ def test_a_disk_that_fails_twice_in_a_row_holds_a_damaged_ledger(
     assert ("v-a" in damaged_volumes(ctx.status)) is damaged
 
 
-def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_it_is_read() -> None:
+def test_unneeded_generations_are_removed_only_with_keep_lineages_and_a_full_scrub() -> None:
     nodes = [record("a", serving=True, joined_at=START, generation=7), NODES[1]]
     prior = PriorNetwork(
         opening=Opening.POSSIBLE,
@@ -311,33 +313,33 @@ def test_what_the_ledger_does_not_need_goes_only_if_somebody_says_so_and_all_of_
     ]
 
 
-def test_no_pod_is_made_for_a_claim_that_goes() -> None:
+def test_pvc_that_is_being_deleted_is_not_scrubbed() -> None:
     assert changes(network(committed=500), going="v-a") == [ScrubVolume("b")]
 
 
-def test_one_that_cannot_go_keeps_nobody_waiting() -> None:
-    """Its machine is dead, and its pod says that it is being deleted for as long as that lasts."""
+def test_scrubber_stuck_in_deletion_does_not_block_other_volumes() -> None:
+    """The pod stays in Terminating for as long as its Kubernetes node is down."""
     assert changes(network(committed=500), scrubber(deleting=True)) == [ScrubVolume("b")]
 
 
 @pytest.mark.parametrize("over", [{"stop": StopReason.RETIRED}, {"ended": end()}], ids=["stops", "has ended"])
-def test_it_goes_with_its_node(over: dict[str, Any]) -> None:
+def test_scrubber_is_deleted_when_its_node_stops_or_terminates(over: dict[str, Any]) -> None:
     nodes = [NODES[0].model_copy(update=over), NODES[1]]
     assert DeletePod(SCRUB, f"uid-{SCRUB}") in changes(network(nodes=nodes), scrubber())
 
 
-def test_what_was_removed_is_told(wording) -> None:
-    ctx = context_with(network(), ended(report(removed=(0, 1))))
+def test_removed_generations_are_reported_in_an_event(wording) -> None:
+    ctx = context_with(network(), finished_scrubber(report(removed=(0, 1))))
     update_ledger_checks(ctx)
     [event] = ctx.status.pending_events
     assert all(name in event.message for name in ("v-a", "gen-0", "gen-1"))
     assert event.message == wording
 
 
-def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
+def test_removed_generation_is_reported_once_even_if_later_scrubs_repeat_it() -> None:
     of = network()
     of.volumes[0].removed = [0]
-    update_ledger_checks(ctx := context_with(of, ended(report(removed=(0, 1)))))
+    update_ledger_checks(ctx := context_with(of, finished_scrubber(report(removed=(0, 1)))))
     [event] = ctx.status.pending_events
     assert "gen-1" in event.message
     assert "gen-0" not in event.message
@@ -355,7 +357,7 @@ def test_a_removal_is_told_once_though_every_scrubber_reports_it() -> None:
         pytest.param("KeepLineages", (1,), False, [], id="the node's own is no complete copy yet"),
     ],
 )
-def test_which_generations_are_removed(
+def test_keep_lineages_removes_only_superseded_generations_outside_a_recovery(
     retention: str | None, lineage: tuple[int, ...], recovering: bool, removed: list[int]
 ) -> None:
     nodes = [record("a", serving=True, joined_at=START, generation=2)]
@@ -365,12 +367,12 @@ def test_which_generations_are_removed(
     assert [number for it in asked if isinstance(it, ScrubVolume) for number in it.remove] == removed
 
 
-def test_a_node_without_a_machine_on_record_waits() -> None:
+def test_volume_of_a_node_without_a_recorded_host_is_not_scrubbed() -> None:
     nodes = [record("a", serving=True, machine=None), record("b", serving=True, machine=on())]
     assert changes(network(committed=500, nodes=nodes)) == [ScrubVolume("b")]
 
 
-def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read_anew() -> None:
+def test_damage_found_by_a_backup_is_reported_once_and_triggers_a_full_scrub() -> None:
     ended = ended_container(1, message=backup_report.dump_report(backup_report.BackupReport(damage="ledger_1-9")))
     copier = pod("backup-1", labels={labels.ROLE: "copier"}, claim="v-b", scanner=ended)
     of = network(check(committed="2.500"), check(), committed=500)
@@ -383,16 +385,14 @@ def test_damage_that_a_copier_has_found_is_told_once_and_stays_until_all_is_read
 
 
 @pytest.mark.parametrize(("whole", "damaged"), [(False, {"v-a": "rot"}), (True, {})])
-def test_only_who_has_read_all_of_a_ledger_says_that_its_damage_is_gone(whole: bool, damaged: dict[str, str]) -> None:
-    ctx = context_with(network(check(damage="rot"), check()), ended(report(whole=whole)))
+def test_only_a_full_scrub_clears_recorded_damage(whole: bool, damaged: dict[str, str]) -> None:
+    ctx = context_with(network(check(damage="rot"), check()), finished_scrubber(report(whole=whole)))
     update_ledger_checks(ctx)
     assert damaged_volumes(ctx.status) == damaged
 
 
 @pytest.mark.parametrize(("finished", "skew"), [(30, None), (-300, None), (360, None), (-900, -900), (HOUR + 60, 3600)])
-def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_clock(
-    finished: float, skew: int | None
-) -> None:
+def test_implausible_scrubber_finish_time_is_recorded_as_clock_skew(finished: float, skew: int | None) -> None:
     ended = ContainerView(terminated=Terminated(0, finished_at=at(finished)))
     ctx = context_with(network(check(at=at(-600)), None), scrubber(phase="Succeeded", scanner=ended, created_at=START))
     update_ledger_checks(ctx)
@@ -410,7 +410,7 @@ def test_a_scrubber_that_ends_before_it_was_made_or_in_the_future_shows_a_wrong_
         (RolloutPhase.COMPLETE, 60, [ScrubVolume("a")]),
     ],
 )
-def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
+def test_active_rollout_delays_the_first_scrub_by_up_to_ten_minutes(
     phase: RolloutPhase, seconds: float, expected: list[Effect]
 ) -> None:
     made, paused = Revision(image="ccf", command=["ccf"]), phase is RolloutPhase.PAUSED
@@ -419,15 +419,15 @@ def test_the_volume_of_a_new_node_waits_for_the_rollout_but_not_for_long(
 
 
 @pytest.mark.parametrize(("seconds", "expected"), [(599, []), (600, [ScrubVolume("a")])])
-def test_and_so_it_does_for_a_backfill(seconds: float, expected: list[Effect]) -> None:
+def test_backfill_delays_the_first_scrub_by_up_to_ten_minutes(seconds: float, expected: list[Effect]) -> None:
     nodes = [NODES[0], record("b", serving=True, joined_at=START, backfill=Backfill())]
     assert changes(network(committed=100, nodes=nodes), after=seconds) == expected
 
 
-def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
+def test_only_the_newest_removed_generations_are_recorded_and_none_is_reported_twice() -> None:
     many = report(removed=tuple(range(1, 2000)))
     assert len(dump_report(many)) < 4096
-    ctx = context_with(network(committed=500), ended(many))
+    ctx = context_with(network(committed=500), finished_scrubber(many))
     ctx.status.volumes[0].removed = [0]
     update_ledger_checks(ctx)
     assert ctx.status.volumes[0].removed == list(range(2000 - MAX_REMOVED, 2000))
@@ -442,7 +442,9 @@ def test_only_the_newest_removed_generations_are_told_and_each_once() -> None:
         pytest.param("KeepLineages", HOUR, [], id="they go with their generations"),
     ],
 )
-def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after: float, pruned: list[int]) -> None:
+def test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval(
+    retention: str, after: float, pruned: list[int]
+) -> None:
     prior = PriorNetwork(
         opening=Opening.POSSIBLE,
         attempt=1,
@@ -455,7 +457,7 @@ def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after
     nodes = [record("a", serving=True, joined_at=START, generation=7)]
     of = network(committed=500, nodes=nodes, prior_networks=[prior])
     of.volumes = [volume("v-a", (7,), possibly_opened=[3], claimed=[ClaimedGeneration(generation=5)])]
-    update_ledger_checks(ctx := context_with(of, ended(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
+    update_ledger_checks(ctx := context_with(of, finished_scrubber(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
     assert ctx.status.high_water_mark is not None
     ctx.status.high_water_mark.tx_id = TxID(2, 900)
     [asked] = changes(ctx.status, after=50 + after, storage={**HOURLY, "retention": retention})
@@ -463,7 +465,7 @@ def test_of_which_earlier_generations_snapshots_are_pruned(retention: str, after
     assert list(asked.prune) == pruned
 
 
-def test_a_ledger_that_has_shrunk_is_held_to_where_it_ended_until_it_is_there_again() -> None:
+def test_shortened_ledger_stays_damaged_until_it_reaches_its_previous_end() -> None:
     nodes = [record("a", serving=True, joined_at=START, generation=1)]
     of = network(check(generation=1, up_to="2.490"), None, nodes=nodes)
     of.volumes = [volume("v-a", (1,), check=of.volumes[0].check)]
@@ -472,6 +474,6 @@ def test_a_ledger_that_has_shrunk_is_held_to_where_it_ended_until_it_is_there_ag
         assert asked == ScrubVolume("a", whole=True, remove=(0,), at_least=TxID(2, 490))
         assert of.volumes[0].check is not None
         of.volumes[0].check.at = START
-        update_ledger_checks(ctx := context_with(of, ended(report(up_to=TxID(2, up_to)))))
+        update_ledger_checks(ctx := context_with(of, finished_scrubber(report(up_to=TxID(2, up_to)))))
         assert bool(damaged_volumes(ctx.status)) is is_damaged
         of = ctx.status

@@ -24,18 +24,18 @@ from unit.domain.nodes.spare_scrubber import GONE, reader
 
 
 def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkStatus:
-    """The volumes of the nodes are not due before an hour and a half."""
+    """Return a network with a spare volume. The volumes of its nodes are due for a scrub after 90 minutes."""
     recent = [check(at=at(HOUR / 2), whole_at=at(HOUR / 2)) for _ in NODES]
     of = network(*recent, configuration=configuration("a", "b"), **fields)
     of.volumes.append(volume("v-s", **{"check": check(), **(spare or {})}))
     return of
 
 
-def intact(ctx: Draft) -> Condition:
+def intact_condition(ctx: Draft) -> Condition:
     return next(it for it in updated_conditions(ctx, None) if it.type == "LedgersIntact")
 
 
-def having_found(of: NetworkStatus, **found: Any) -> Draft:
+def after_scrub(of: NetworkStatus, **found: Any) -> Draft:
     said = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
     ctx = context_with(of, reader(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
     update_ledger_checks(ctx)
@@ -56,23 +56,25 @@ def having_found(of: NetworkStatus, **found: Any) -> Draft:
         pytest.param({"service": "another"}, False, id="of another service"),
     ],
 )
-def test_when_it_is_read(spare: dict[str, Any], is_due: bool) -> None:
+def test_spare_volume_with_a_ledger_of_this_service_is_scrubbed_once_per_interval(
+    spare: dict[str, Any], is_due: bool
+) -> None:
     assert changes(with_spare(spare), after=HOUR) == ([ScrubSpareVolume("v-s", 0)] if is_due else [])
 
 
 @pytest.mark.parametrize(
     "storage", [{"scrubInterval": "0s"}, {"scrubInterval": "1h", "accessMode": "ReadWriteOncePod"}]
 )
-def test_where_no_volume_is_scrubbed_it_is_not(storage: dict[str, str]) -> None:
+def test_spare_volume_is_not_scrubbed_when_scrubbing_is_disabled(storage: dict[str, str]) -> None:
     assert changes(with_spare(), after=HOUR, storage=storage) == []
 
 
-def test_a_disk_that_has_failed_is_soon_asked_again() -> None:
+def test_spare_volume_is_scrubbed_again_early_after_a_disk_error() -> None:
     of = with_spare({"check": check(without_node=True, failure=ScrubFailure.DISK_ERROR)})
     assert changes(of, after=HOUR, storage={"scrubInterval": "24h"}) == [ScrubSpareVolume("v-s", 0)]
 
 
-def test_it_waits_for_another_pod_to_leave_the_volume() -> None:
+def test_spare_volume_is_not_scrubbed_while_another_pod_mounts_it() -> None:
     assert changes(with_spare(), pod("sender", claim="v-s", deleting=True), after=HOUR) == []
 
 
@@ -87,13 +89,13 @@ def test_it_waits_for_another_pod_to_leave_the_volume() -> None:
         pytest.param({}, "v-s", id="its claim is deleted"),
     ],
 )
-def test_it_is_in_nobodys_way(fields: dict[str, Any], going: str) -> None:
+def test_spare_scrub_stops_when_the_volume_may_be_needed_or_is_deleted(fields: dict[str, Any], going: str) -> None:
     assert changes(with_spare(), reader(), after=HOUR) == []
     assert changes(with_spare(**fields), reader(), after=HOUR, going=going) == [GONE]
     assert changes(with_spare(**fields), after=HOUR, going=going) == []
 
 
-def test_one_on_a_lost_machine_is_given_up_soon_and_nothing_else_suffers() -> None:
+def test_unschedulable_spare_scrubber_times_out_early_without_side_effects() -> None:
     pending = reader(
         phase="Pending", machine=None, unschedulable="volume node affinity conflict", scanner=ContainerView()
     )
@@ -102,27 +104,27 @@ def test_one_on_a_lost_machine_is_given_up_soon_and_nothing_else_suffers() -> No
     assert list(scrub_changes(ctx)) == [GONE]
     assert changes(ctx.status, after=1.5 * HOUR - 1) == []
     assert changes(ctx.status, after=3 * HOUR) == [ScrubVolume("a", whole=True)]
-    assert (intact(ctx).status, "v-s" in intact(ctx).message) == ("True", True)
+    assert (intact_condition(ctx).status, "v-s" in intact_condition(ctx).message) == ("True", True)
     assert least_snapshot_of_candidates(ctx.status, ctx.spec, [it.check for it in ctx.status.volumes]) is not None
 
 
-def test_what_is_whole_is_on_record_and_its_pod_goes() -> None:
-    ctx = having_found(with_spare())
+def test_intact_spare_volume_is_recorded_and_its_scrubber_is_deleted() -> None:
+    ctx = after_scrub(with_spare())
     assert (found := ctx.status.volumes[-1].check) is not None
     assert (found.whole_at, found.up_to) == (at(HOUR + 5), TxID(2, 480))
-    assert (list(scrub_changes(ctx)), intact(ctx).status) == ([GONE], "True")
+    assert (list(scrub_changes(ctx)), intact_condition(ctx).status) == ([GONE], "True")
 
 
 @pytest.mark.parametrize("found", [{"damage": "rot"}, {"up_to": None}], ids=["rotted", "its files are gone"])
-def test_damage_is_told_with_what_to_do(found: dict[str, Any]) -> None:
-    ctx = having_found(with_spare(), **found)
+def test_damaged_spare_volume_is_reported_with_a_remedy(found: dict[str, Any]) -> None:
+    ctx = after_scrub(with_spare(), **found)
     assert [event.reason for event in ctx.status.pending_events] == ["LedgerDamaged"]
-    assert (intact(ctx).status, intact(ctx).reason) == ("False", "SpareVolumeDamaged")
-    assert "delete pvc v-s" in intact(ctx).message
+    assert (intact_condition(ctx).status, intact_condition(ctx).reason) == ("False", "SpareVolumeDamaged")
+    assert "delete pvc v-s" in intact_condition(ctx).message
     assert damaged_spare_volumes(context_with(ctx.status, going="v-s")) == {}
     ctx.status.volumes[0].check = None
-    assert "kubectl" not in intact(ctx).message, "it may be the best copy"
+    assert "kubectl" not in intact_condition(ctx).message, "it may be the best copy"
 
 
-def test_damage_for_which_its_node_was_replaced_is_not_told_again() -> None:
-    assert intact(context_with(with_spare({"check": check(damage="rot")}))).status == "True"
+def test_damage_that_caused_a_node_replacement_is_not_reported_again() -> None:
+    assert intact_condition(context_with(with_spare({"check": check(damage="rot")}))).status == "True"

@@ -34,12 +34,12 @@ from unit.domain.given import (
     status,
 )
 
-NOTHING = ContainerView()
+NO_STATUS = ContainerView()
 
 
 def rejected(name: str, **fields: Any) -> PodView:
-    known = {"phase": "Failed", "reason": "NodeAffinity", "message": "Pod was rejected", "stage": NOTHING}
-    return pod(name, **{**known, "ccf": NOTHING, **fields})
+    known = {"phase": "Failed", "reason": "NodeAffinity", "message": "Pod was rejected", "stage": NO_STATUS}
+    return pod(name, **{**known, "ccf": NO_STATUS, **fields})
 
 
 @pytest.mark.parametrize(
@@ -48,11 +48,11 @@ def rejected(name: str, **fields: Any) -> PodView:
         pytest.param(rejected("a"), "NodeAffinity", id="rejected"),
         pytest.param(rejected("a", reason="Evicted"), "Evicted", id="evicted"),
         pytest.param(rejected("a", reason=""), "Failed", id="no reason"),
-        pytest.param(pod("a", phase="Pending", ccf=NOTHING), "", id="no container status"),
-        pytest.param(pod("a", stage=ContainerView(terminated=Terminated(3)), ccf=NOTHING), "", id="restarted"),
+        pytest.param(pod("a", phase="Pending", ccf=NO_STATUS), "", id="no container status"),
+        pytest.param(pod("a", stage=ContainerView(terminated=Terminated(3)), ccf=NO_STATUS), "", id="restarted"),
     ],
 )
-def test_what_was_seen_is_named(view: PodView, data: str, wording) -> None:
+def test_unreported_state_describes_the_observed_pod_status(view: PodView, data: str, wording) -> None:
     state = unreported_state(record("a"), view)
     assert state
     assert data in state
@@ -69,11 +69,11 @@ def test_what_was_seen_is_named(view: PodView, data: str, wording) -> None:
     ],
     ids=["runs", "was reported to have ended", "is not there", "was never seen to run"],
 )
-def test_a_pod_that_leaves_nothing_open_is_none(of: NodeRecord, view: PodView | None) -> None:
+def test_unambiguous_or_missing_pod_has_no_unreported_state(of: NodeRecord, view: PodView | None) -> None:
     assert unreported_state(of, view) is None
 
 
-def test_a_person_is_told_what_was_seen_and_what_helps(wording) -> None:
+def test_unreported_node_gets_a_note_with_the_cause_and_advice_with_remedies(wording) -> None:
     ctx = context(status(record("a")), pods={"a": rejected("a")})
     note = describe_unreported(ctx, ctx.status.nodes[0]) or ""
     assert "NodeAffinity" in note
@@ -85,7 +85,7 @@ def test_a_person_is_told_what_was_seen_and_what_helps(wording) -> None:
     assert "out-of-service" in todo
 
 
-def test_another_boot_of_its_machine_is_told_and_proves_nothing(wording) -> None:
+def test_note_on_an_unreported_node_mentions_a_host_reboot(wording) -> None:
     rebooted = {"m1": machine(boot_id="another")}
     ctx = context(status(record("a")), pods={"a": rejected("a")}, machines=rebooted)
     note = describe_unreported(ctx, ctx.status.nodes[0])
@@ -94,13 +94,13 @@ def test_another_boot_of_its_machine_is_told_and_proves_nothing(wording) -> None
     assert note == wording
 
 
-def test_one_that_answers_runs(wording) -> None:
+def test_rejected_node_that_responds_is_not_listed_as_unreported(wording) -> None:
     ctx = context(status(record("a")), pods={"a": rejected("a")}, answers={"a": answers("a")})
     assert describe_unreported(ctx, ctx.status.nodes[0]) == wording
     assert not unreported_nodes(ctx, ctx.status.nodes)
 
 
-# In a whole decision
+# Tests through decide()
 
 
 ABC = (record("a", command=Command.START), record("b"), record("c"))
@@ -115,7 +115,7 @@ def pods(*gone: str) -> dict[str, PodView]:
 
 
 @pytest.mark.parametrize("seconds", [0, 60])
-def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ended(seconds: float) -> None:
+def test_rejected_majority_is_suspected_without_a_recovery_or_pod_deletion(seconds: float) -> None:
     first = decide(observation(network(), pods=pods("a", "b")))
     plan = decide(observation(first.status, after=seconds, pods=pods("a", "b")))
     assert plan.status.attempt is None
@@ -128,7 +128,7 @@ def test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ende
         assert "kubectl -n default delete pod a b" in plan.status.next_step.splitlines()
 
 
-def test_that_was_rejected_and_still_commits_is_a_service_that_is_well(wording) -> None:
+def test_service_that_still_commits_is_healthy_despite_rejected_pods(wording) -> None:
     plan = decide(observation(network(), pods=pods("a", "b"), answers=quorum("a", "b", "c")))
     assert plan.status.quorum.verdict is Verdict.HEALTHY
     assert plan.status.nodes[0].note
@@ -136,7 +136,7 @@ def test_that_was_rejected_and_still_commits_is_a_service_that_is_well(wording) 
     assert [r.serving for r in plan.status.nodes] == [False, False, True], "no Service leads to a pod that is Failed"
 
 
-def test_one_that_was_rejected_beside_a_quorum_is_told_of() -> None:
+def test_rejected_minority_degrades_the_network_and_suggests_deleting_the_pod() -> None:
     said = quorum("a", "b", members="abc")
     first = decide(observation(network(), pods=pods("c"), answers=said))
     plan = decide(observation(first.status, after=60, pods=pods("c"), answers=said))
@@ -145,14 +145,14 @@ def test_one_that_was_rejected_beside_a_quorum_is_told_of() -> None:
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
 
 
-def test_once_their_kubelets_report_the_ends_the_loss_is_proven() -> None:
+def test_recovery_starts_once_kubelets_report_that_the_rejected_majority_terminated() -> None:
     gone = {n: rejected(n, ccf=ended_container()) if n in "ab" else pod(n) for n in "abc"}
     plan = decide(observation(network(), pods=gone))
     assert plan.status.attempt is not None
 
 
-def test_a_joiner_that_may_have_run_while_nobody_looked_is_no_proof_of_a_loss() -> None:
-    # Members trusted d and e, which had b's and c's ends outvoted, while the operator was away; then all was rejected.
+def test_quorum_loss_is_not_proven_if_joiners_may_have_run_unobserved() -> None:
+    # While the operator was down, members trusted d and e, which made up for b and c. Then both pods were rejected.
     joiners = [record(n, node_id=None) for n in "de"]
     of = status(record("a"), record("b", ended=end()), record("c", ended=end()), *joiners)
     of.configuration = configuration("a", "b", "c")
@@ -162,7 +162,7 @@ def test_a_joiner_that_may_have_run_while_nobody_looked_is_no_proof_of_a_loss() 
     assert decide(observation(of, pods=there, watched_since=START)).status.attempt is not None
 
 
-def test_a_joiner_that_its_service_names_has_run_whatever_its_pod_says() -> None:
+def test_joiner_in_the_node_table_has_run_even_if_its_pod_was_rejected() -> None:
     new = record("d", node_id=None)
     of = status(*ABC, new, configuration=configuration("a", "b", "c"))
     configs = (config("a", "b", "c", "d"),)
@@ -178,7 +178,7 @@ def test_a_joiner_that_its_service_names_has_run_whatever_its_pod_says() -> None
     ("members", "primary_last"),
     [("abc", True), ("a", False)],
 )
-def test_one_that_serves_nobody_for_its_pod_is_over_is_named_with_how_it_is_replaced(
+def test_responding_node_with_a_failed_pod_is_reported_with_a_replacement_command(
     members: str, primary_last: bool, wording
 ) -> None:
     known = status(*ABC[: len(members)], configuration=configuration(*members), phase=Phase.RUNNING)

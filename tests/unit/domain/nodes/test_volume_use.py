@@ -34,7 +34,7 @@ def network(one: LedgerCheck | None, capacity: str = "", **node: Any) -> Draft:
         (None, None, "NotMeasured"),
     ],
 )
-def test_people_are_told_long_before_a_volume_is_full(
+def test_volume_is_reported_as_filling_below_twenty_percent_free_space(
     one: LedgerCheck | None, expected: bool | None, reason: str
 ) -> None:
     found = summarize_filling(network(one))
@@ -45,24 +45,24 @@ def test_people_are_told_long_before_a_volume_is_full(
         assert "patch ccf bank" in found.message
 
 
-def test_what_was_measured_before_a_volume_grew_says_nothing_of_it() -> None:
+def test_measurement_is_ignored_after_the_volume_is_expanded() -> None:
     before = check(10, capacity="10Gi")
     same, grown = network(before, capacity="10Gi"), network(before, capacity="20Gi")
     assert volume_use(same, same.status.volumes[0]) is not None
     assert volume_use(grown, grown.status.volumes[0]) is None
 
 
-def test_how_many_more_transactions_there_is_room_for() -> None:
+def test_remaining_transactions_are_estimated_from_the_average_size() -> None:
     assert transactions_left(check(500, ledger_bytes=100, committed="2.10")) == 50
     assert transactions_left(check(500, ledger_bytes=100)) is None
 
 
-GAVE_UP = end().model_copy(update={"exit_code": 134})
+ABORTED = end().model_copy(update={"exit_code": 134})
 
 
 def aborted_at(message: str) -> dict[str, Any]:
     said = f"Exception while processing message <{message}:1234> of size 300"
-    return {"ended": GAVE_UP.model_copy(update={"message": said})}
+    return {"ended": ABORTED.model_copy(update={"message": said})}
 
 
 @pytest.mark.parametrize(
@@ -70,9 +70,9 @@ def aborted_at(message: str) -> dict[str, Any]:
     [
         (10, {}, True),
         (100, {}, False),
-        (10, {"ended": GAVE_UP}, True),
+        (10, {"ended": ABORTED}, True),
         (10, {"ended": end()}, False),
-        (100, {"ended": GAVE_UP}, False),
+        (100, {"ended": ABORTED}, False),
         (900, aborted_at("::consensus::ledger_append"), True),
         (900, aborted_at("ccf::node_outbound"), True),
         (900, aborted_at("AdminMessage::fatal_error_msg"), False),
@@ -88,7 +88,9 @@ def aborted_at(message: str) -> dict[str, Any]:
         "it asked to be ended",
     ],
 )
-def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], full: bool, wording) -> None:
+def test_full_volume_is_reported_as_an_obstacle_that_names_enospc(
+    free: int, node: dict[str, Any], full: bool, wording
+) -> None:
     found = [one for one in find_obstacles(network(check(free), **node)) if one.reason == "VolumeFull"]
     assert [one.object for one in found] == (["PersistentVolumeClaim v-a"] if full else [])
     for one in found:
@@ -109,5 +111,5 @@ def test_a_full_disk_is_told_by_its_name(free: int, node: dict[str, Any], full: 
 def test_a_measurement_after_the_abort_overrides_the_log(
     measured: LedgerCheck, message: str, is_reported: bool
 ) -> None:
-    aborted = network(measured, ended=GAVE_UP.model_copy(update={"message": message}))
+    aborted = network(measured, ended=ABORTED.model_copy(update={"message": message}))
     assert any(one.reason == "VolumeFull" for one in find_obstacles(aborted)) is is_reported

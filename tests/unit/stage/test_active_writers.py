@@ -25,30 +25,32 @@ from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, r
 from ccf_operator.stage.staging import stage
 from unit.stage.volumes import plan, put_ledger, silent
 
-GONE = {"node": "bank-a", "nodeId": "ab" * 32, "address": "127.0.0.1", "port": 1}
+FORMER_NODE = {"node": "bank-a", "nodeId": "ab" * 32, "address": "127.0.0.1", "port": 1}
 
 
-def second(volume: Path, first: active_writers.WrittenFiles, **fields: Any) -> list[float]:
-    """The second pass, and how long was waited before it."""
+def check_again(volume: Path, first: active_writers.WrittenFiles, **fields: Any) -> list[float]:
+    """Run the second check for writers, and return the delays that preceded it."""
     waited: list[float] = []
     require_no_active_writers(volume, plan(1, **fields), first, waited.append)
     return waited
 
 
-def test_a_volume_that_stays_as_it_is_may_be_read_at_once_where_all_ends_were_reported(tmp_path: Path) -> None:
+def test_unchanged_volume_is_accepted_without_delay_when_all_nodes_are_known_to_have_exited(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
-    assert second(tmp_path, record_files(tmp_path, plan(1))) == []
+    assert check_again(tmp_path, record_files(tmp_path, plan(1))) == []
 
 
-def test_where_one_was_not_the_passes_are_some_time_apart(tmp_path: Path) -> None:
+def test_second_check_is_delayed_when_a_former_node_may_still_run(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
-    [waited] = second(tmp_path, record_files(tmp_path, plan(1)), former=[GONE])
+    [waited] = check_again(tmp_path, record_files(tmp_path, plan(1)), former=[FORMER_NODE])
     assert 0 <= waited <= active_writers.SECONDS_BETWEEN
 
 
 @pytest.mark.parametrize("change", ["grows", "shrinks", "appears", "goes", "is written anew"])
 @pytest.mark.parametrize("generation", [0, 2], ids=["in the lineage", "beside it"])
-def test_a_ledger_that_changes_between_two_passes_has_a_writer(tmp_path: Path, change: str, generation: int) -> None:
+def test_ledger_change_between_two_checks_is_reported_as_an_active_writer(
+    tmp_path: Path, change: str, generation: int
+) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     put_ledger(tmp_path, generation, "damaged/intact") if generation else None
     directory = tmp_path / f"gen-{generation}"
@@ -69,19 +71,19 @@ def test_a_ledger_that_changes_between_two_passes_has_a_writer(tmp_path: Path, c
             file.write_bytes(file.read_bytes())
             os.utime(file, ns=(stat.st_atime_ns, stat.st_mtime_ns + 1))
     with pytest.raises(ActiveWriterFound, match=f"gen-{generation}/ledger/") as found:
-        second(tmp_path, first)
+        check_again(tmp_path, first)
     assert found.value.alive == ("bank-a",)
 
 
-def test_what_the_candidate_itself_writes_is_no_sign(tmp_path: Path) -> None:
+def test_writes_to_the_candidate_generation_are_not_reported_as_an_active_writer(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     first = record_files(tmp_path, plan(1))
     put_ledger(tmp_path, 1, "damaged/intact")
-    assert second(tmp_path, first) == []
+    assert check_again(tmp_path, first) == []
 
 
 @pytest.mark.parametrize(("shown", "lives"), [("ab", True), ("cd", False), (None, False)])
-def test_a_former_node_that_answers_with_its_own_key_lives(
+def test_former_node_is_an_active_writer_only_if_it_responds_with_its_own_key(
     tmp_path: Path, shown: str | None, lives: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
@@ -91,15 +93,15 @@ def test_a_former_node_that_answers_with_its_own_key_lives(
     first = record_files(tmp_path, plan(1))
     if lives:
         with pytest.raises(ActiveWriterFound, match="bank-a") as found:
-            second(tmp_path, first, former=[GONE])
+            check_again(tmp_path, first, former=[FORMER_NODE])
         assert found.value.alive == ("bank-a",)
     else:
-        assert len(second(tmp_path, first, former=[GONE])) == 1
+        assert len(check_again(tmp_path, first, former=[FORMER_NODE])) == 1
 
 
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[tuple[str, int]]:
-    """A server that shows the certificate of a node; its id and its port."""
+    """Start a TLS server that presents a node certificate. Yield the node ID and the port."""
     key = ec.generate_private_key(ec.SECP384R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "CCF Node")])
     now = datetime.now(UTC)
@@ -124,21 +126,23 @@ def node(tmp_path: Path) -> Iterator[tuple[str, int]]:
         server.shutdown(socket.SHUT_RDWR)
 
 
-def test_the_key_it_shows_says_whether_it_is_the_node(node: tuple[str, int]) -> None:
+def test_responding_node_is_identified_by_the_key_in_its_certificate(node: tuple[str, int]) -> None:
     identity, port = node
-    itself, another = {**GONE, "nodeId": identity, "port": port}, {**GONE, "port": port}
-    former = plan(1, former=[itself, another, GONE]).former
+    itself, another = {**FORMER_NODE, "nodeId": identity, "port": port}, {**FORMER_NODE, "port": port}
+    former = plan(1, former=[itself, another, FORMER_NODE]).former
     assert [one.node_id for one in active_writers._responding_nodes(former)] == [identity]
 
 
-def test_who_does_not_speak_tls_or_is_not_there_is_not_the_node() -> None:
+def test_closed_port_or_server_without_tls_is_not_a_responding_node() -> None:
     with socket.create_server(("127.0.0.1", 0)) as mute:
-        there = {**GONE, "port": mute.getsockname()[1]}
-        former = plan(1, former=[there, GONE]).former
+        there = {**FORMER_NODE, "port": mute.getsockname()[1]}
+        former = plan(1, former=[there, FORMER_NODE]).former
         assert active_writers._responding_nodes(former) == []
 
 
-def test_the_report_names_who_writes_in_little_room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_active_writer_report_names_the_nodes_within_500_characters(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
 
     def alive(*_: object) -> None:
@@ -152,7 +156,7 @@ def test_the_report_names_who_writes_in_little_room(tmp_path: Path, monkeypatch:
     assert json.loads(said)["alive"]
 
 
-@pytest.mark.parametrize("former", [[1], [{"node": "a"}], [{**GONE, "port": "8443"}]])
-def test_a_plan_that_does_not_say_whom_to_call_is_a_bad_one(former: list[object]) -> None:
+@pytest.mark.parametrize("former", [[1], [{"node": "a"}], [{**FORMER_NODE, "port": "8443"}]])
+def test_plan_with_a_malformed_former_node_is_rejected(former: list[object]) -> None:
     with pytest.raises(BadPlan):
         plan(1, former=former)

@@ -1,4 +1,4 @@
-"""A joiner that starts from a snapshot alone, and what is put on its volume afterwards; transfers are real ones."""
+"""A joiner starts from a snapshot, and a backfill copies the earlier ledger later. The transfers are real."""
 
 from __future__ import annotations
 
@@ -26,92 +26,94 @@ from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, pu
 INTACT = survey([LEDGERS / "damaged" / "intact" / "ledger"])
 
 
-def joiner(certificate: str | None = INTACT.service_certificate, joins: str | None = INTACT.service_key) -> StagePlan:
+def joiner_plan(
+    certificate: str | None = INTACT.service_certificate, joins: str | None = INTACT.service_key
+) -> StagePlan:
     history = {"leastSnapshot": 1, "joins": joins, "backfill": True}
     return plan(0, "Join", serviceCertificate=certificate, history=history)
 
 
-def started(directory: Path) -> tuple[Path, Path]:
-    """The volume of a node that has the whole ledger, and that of one which has started from its snapshot at 167."""
+def start_from_snapshot(directory: Path) -> tuple[Path, Path]:
+    """Return a volume with the complete ledger, and a volume whose node started from the snapshot at 167."""
     source, target = directory / "source", directory / "target"
     with_snapshots(source)
     target.mkdir()
-    assert stage(target, joiner(), silent, receive=Carried(source)).snapshot == 167
+    assert stage(target, joiner_plan(), silent, receive=Carried(source)).snapshot == 167
     shutil.copy(source / "gen-0" / "ledger" / "ledger_168", target / "gen-0" / "ledger")
     return source, target
 
 
-def fill(volume: Path, receive: Receive, of: StagePlan | None = None) -> None:
-    backfill(volume, volume, of or joiner(), silent, Reading(), receive)
+def run_backfill(volume: Path, receive: Receive, of: StagePlan | None = None) -> None:
+    backfill(volume, volume, of or joiner_plan(), silent, Reading(), receive)
 
 
-def test_a_joiner_starts_with_a_snapshot_alone_and_its_volume_is_whole_afterwards(tmp_path: Path) -> None:
-    source, target = started(tmp_path)
+def test_joiner_starts_from_a_snapshot_and_the_backfill_completes_its_ledger(tmp_path: Path) -> None:
+    source, target = start_from_snapshot(tmp_path)
     assert names(target / "gen-0") == {"manifest.json", "ledger", "snapshots", "history"}
     assert names(target / "gen-0" / "history") == set()
     assert not survey(ledger_directories(target, [0])).sound
 
-    fill(target, Carried(source))
+    run_backfill(target, Carried(source))
     assert names(target / "gen-0" / "history") == COMMITTED
     found = survey(ledger_directories(target, [0]))
     assert (found.sound, found.last_signed) == (True, INTACT.last_signed)
 
 
-def test_a_snapshot_that_the_service_has_not_signed_is_taken_only_with_the_ledger_that_proves_it(
+def test_snapshot_not_signed_by_the_service_is_accepted_only_with_the_ledger_that_proves_it(
     tmp_path: Path,
 ) -> None:
     with_snapshots(tmp_path / "source")
     (target := tmp_path / "target").mkdir()
     another = generate_member("another").certificate_pem
-    assert stage(target, joiner(another), silent, receive=Carried(tmp_path / "source")).snapshot == 167
+    assert stage(target, joiner_plan(another), silent, receive=Carried(tmp_path / "source")).snapshot == 167
     assert names(target / "gen-0" / "history") == COMMITTED
 
     before = fingerprints(target)
-    fill(target, from_nobody)
+    run_backfill(target, from_nobody)
     assert fingerprints(target) == before
 
 
-def test_a_damaged_snapshot_is_not_started_from(tmp_path: Path) -> None:
+def test_joiner_skips_a_damaged_snapshot(tmp_path: Path) -> None:
     newest = with_snapshots(tmp_path / "source") / "snapshots" / "snapshot_167_174.committed"
     content = bytearray(newest.read_bytes())
     content[100] ^= 1
     newest.write_bytes(content)
     (target := tmp_path / "target").mkdir()
-    assert stage(target, joiner(), silent, receive=Carried(tmp_path / "source")).snapshot == 42
+    assert stage(target, joiner_plan(), silent, receive=Carried(tmp_path / "source")).snapshot == 42
 
 
-def test_no_node_starts_on_a_volume_that_has_room_for_the_snapshot_and_not_for_the_rest(
+def test_staging_fails_when_the_snapshot_fits_on_the_volume_but_the_ledger_does_not(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     snapshot = with_snapshots(tmp_path / "source") / "snapshots" / "snapshot_167_174.committed"
     (target := tmp_path / "target").mkdir()
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=snapshot.stat().st_size + 1000))
-    assert stage(target, joiner(), silent, receive=Carried(tmp_path / "source")).outcome is Outcome.NO_ROOM
+    assert stage(target, joiner_plan(), silent, receive=Carried(tmp_path / "source")).outcome is Outcome.NO_ROOM
 
 
-def test_a_node_that_copies_the_ledger_itself_needs_nothing(tmp_path: Path) -> None:
-    assert stage(tmp_path, joiner(), silent).snapshot is None
-    fill(tmp_path, from_nobody)
+def test_backfill_needs_no_sender_when_the_node_started_without_a_snapshot(tmp_path: Path) -> None:
+    assert stage(tmp_path, joiner_plan(), silent).snapshot is None
+    run_backfill(tmp_path, from_nobody)
 
 
 @pytest.mark.parametrize(
     "fixture", ["committed-chunk-bits-flipped", "committed-chunk-truncated", "middle-chunk-missing", "no-tail"]
 )
-def test_what_does_not_prove_the_snapshot_never_gets_where_the_node_reads(tmp_path: Path, fixture: str) -> None:
-    source, target = started(tmp_path)
+def test_files_that_do_not_prove_the_snapshot_are_not_moved_into_the_history(tmp_path: Path, fixture: str) -> None:
+    source, target = start_from_snapshot(tmp_path)
     put_ledger(tmp_path / "damaged", 0, f"damaged/{fixture}")
     with pytest.raises(NotFilled):
-        fill(target, Carried(tmp_path / "damaged"))
+        run_backfill(target, Carried(tmp_path / "damaged"))
     assert names(target / "gen-0" / "history") <= {INCOMING}
 
-    fill(target, Carried(source))
+    run_backfill(target, Carried(source))
     assert names(target / "gen-0" / "history") == COMMITTED
 
 
-def test_the_ledger_of_another_service_than_the_one_joined_is_refused(tmp_path: Path, wording) -> None:
-    source, target = started(tmp_path)
+def test_backfill_rejects_the_ledger_of_another_service(tmp_path: Path, wording) -> None:
+    source, target = start_from_snapshot(tmp_path)
     with pytest.raises(NotFilled) as refused:
-        fill(target, Carried(source), joiner(joins="ab" * 32))
+        run_backfill(target, Carried(source), joiner_plan(joins="ab" * 32))
     assert str(refused.value) == wording
 
 
@@ -120,8 +122,10 @@ def test_the_ledger_of_another_service_than_the_one_joined_is_refused(tmp_path: 
     [(1, 0, 42), (3, 0, 167), (2, 1, 115), (1, 2, 42)],
     ids=["while it received", "before it moved", "when it had moved one", "two"],
 )
-def test_one_that_was_interrupted_is_gone_on_with(tmp_path: Path, received: int, moved: int, after: int) -> None:
-    source, target = started(tmp_path)
+def test_interrupted_backfill_resumes_after_the_files_that_it_received(
+    tmp_path: Path, received: int, moved: int, after: int
+) -> None:
+    source, target = start_from_snapshot(tmp_path)
     history = target / "gen-0" / "history"
     (history / INCOMING / "history").mkdir(parents=True)
     chunks = [source / "gen-0" / "ledger" / f"ledger_{it}.committed" for it in ("1-42", "43-115", "116-167")]
@@ -130,21 +134,21 @@ def test_one_that_was_interrupted_is_gone_on_with(tmp_path: Path, received: int,
     for chunk in chunks[3 - moved :]:
         shutil.copy(chunk, history)
     carried = Carried(source)
-    fill(target, carried)
+    run_backfill(target, carried)
     assert carried.asked == HistoryRequest(after, 167, part=Part.CHUNKS, evidence=174)
     assert names(history) == COMMITTED
 
 
-def test_a_volume_without_its_snapshot_does_not_pass_for_whole(tmp_path: Path, wording) -> None:
-    source, target = started(tmp_path)
+def test_backfill_fails_when_the_snapshot_is_missing(tmp_path: Path, wording) -> None:
+    source, target = start_from_snapshot(tmp_path)
     (target / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
     with pytest.raises(NotFilled) as refused:
-        fill(target, Carried(source))
+        run_backfill(target, Carried(source))
     assert str(refused.value) == wording
 
 
-def test_the_next_joiner_on_the_volume_takes_over_what_a_backfill_has_received(tmp_path: Path) -> None:
-    source, target = started(tmp_path)
+def test_next_joiner_reuses_the_files_that_a_backfill_received(tmp_path: Path) -> None:
+    source, target = start_from_snapshot(tmp_path)
     (received := target / "gen-0" / "history" / INCOMING / "history").mkdir(parents=True)
     shutil.copy(source / "gen-0" / "ledger" / "ledger_1-42.committed", received)
     carried, history = Carried(source), {"leastSnapshot": 1, "joins": INTACT.service_key}
@@ -153,17 +157,17 @@ def test_the_next_joiner_on_the_volume_takes_over_what_a_backfill_has_received(t
     assert (names(target / "gen-0" / "history"), names(target / "gen-1" / "history")) == (set(), COMMITTED)
 
 
-def test_the_command_tells_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backfill_command_reports_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def full(*_arguments: object, **_options: object) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    source, target = started(tmp_path)
-    (planned := tmp_path / "plan").write_text(dump_plan(joiner()))
+    source, target = start_from_snapshot(tmp_path)
+    (planned := tmp_path / "plan").write_text(dump_plan(joiner_plan()))
     given = {"plan": planned, "volume": target, "writable": target, "termination-log": tmp_path / "log"}
     with monkeypatch.context() as disk:
         disk.setattr(Path, "mkdir", full)
         code = main(["backfill", "--progress=127.0.0.1:0", *(f"--{key}={value}" for key, value in given.items())])
     told = parse_report((tmp_path / "log").read_text())
     assert (code, told and told.outcome) == (ExitCode.NO_ROOM, Outcome.NO_ROOM)
-    fill(target, Carried(source))
+    run_backfill(target, Carried(source))
     assert names(target / "gen-0" / "history") == COMMITTED

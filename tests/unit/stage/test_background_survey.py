@@ -1,4 +1,4 @@
-"""What is verified of a ledger while it is received spares the survey afterwards time, and changes nothing else."""
+"""Verifying a ledger during its transfer shortens the later survey and does not change its result."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from unit.backup.copies import chunk, written_on
 from unit.stage.volumes import silent
 
 
-def received(tmp_path: Path) -> Path:
-    """A volume to whose `history` a ledger has come, of more files than one step takes, and was surveyed to its end."""
+def receive_ledger(tmp_path: Path) -> Path:
+    """Return a volume whose `history` received and surveyed a ledger with more files than one batch."""
     with written_on(tmp_path / "source") as service:
         for _ in range(2 * AT_A_TIME):
             chunk(service)
@@ -36,15 +36,15 @@ def received(tmp_path: Path) -> Path:
     return history.parent
 
 
-def test_only_the_last_file_is_read_again(tmp_path: Path) -> None:
-    volume, reading = received(tmp_path), Reading()
+def test_survey_after_a_background_survey_reads_only_the_last_file(tmp_path: Path) -> None:
+    volume, reading = receive_ledger(tmp_path), Reading()
     lineage = read_lineage([volume / "history"])
     assert survey_on_volume(volume, lineage, silent, reading) == survey([volume / "history"])
     assert reading.total == lineage.committed[-1].path.stat().st_size
 
 
-def test_a_file_that_is_replaced_afterwards_does_not_pass_for_verified(tmp_path: Path) -> None:
-    volume = received(tmp_path)
+def test_file_changed_after_the_background_survey_is_found_to_be_damaged(tmp_path: Path) -> None:
+    volume = receive_ledger(tmp_path)
     lineage = read_lineage([volume / "history"])
     content = bytearray(lineage.committed[3].path.read_bytes())
     content[len(content) // 2] ^= 1
@@ -52,8 +52,8 @@ def test_a_file_that_is_replaced_afterwards_does_not_pass_for_verified(tmp_path:
     assert not survey_on_volume(volume, lineage, silent, Reading()).sound
 
 
-def test_where_nothing_comes_what_was_remembered_stays(tmp_path: Path) -> None:
-    volume = received(tmp_path)
+def test_checkpoint_is_unchanged_when_no_files_arrive(tmp_path: Path) -> None:
+    volume = receive_ledger(tmp_path)
     before = read_verified(volume)
     (volume / "another").mkdir()
     with surveying_in_background(volume, volume / "another", silent):

@@ -1,4 +1,4 @@
-"""What a candidate has no time to compare is compared beside it."""
+"""A comparer pod checks the files that a candidate has no time to compare before it starts."""
 
 from __future__ import annotations
 
@@ -19,78 +19,80 @@ from ccf_operator.stage.surveying import survey_and_checkpoint, survey_on_volume
 from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent
 
 FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
-"""The committed files but for the last, which is always verified anew."""
+"""All committed files except the last, which is always verified again."""
 
 
 @pytest.fixture
 def ledger(tmp_path: Path) -> Path:
-    """The directory of one that was verified."""
+    """Return the directory of a verified ledger."""
     directory = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
     survey_and_checkpoint(tmp_path, read_lineage([directory]), silent, Reading())
     return directory
 
 
-def staged(volume: Path, generation: int, history: dict[str, int], reading: Reading | None = None) -> SurveyReport:
-    """The survey as the operator reads it."""
+def stage_and_get_survey(
+    volume: Path, generation: int, history: dict[str, int], reading: Reading | None = None
+) -> SurveyReport:
+    """Stage a candidate, and return the survey from its termination message."""
     report = parse_report(termination_message(stage(volume, plan(generation, history=history), silent, reading)))
     assert report is not None
     assert report.survey is not None
     return report.survey
 
 
-def compared(volume: Path) -> tuple[int, str]:
+def run_comparer(volume: Path) -> tuple[int, str]:
     """Exit code and termination message of the comparer of generation 1."""
     said = volume / "termination-log"
     places = ["--volume", str(volume), "--writable", str(volume), "--termination-log", str(said)]
     return main(["compare", "--generation", "1", *places]), said.read_text()
 
 
-def test_without_time_only_what_is_new_is_read_before_the_start(tmp_path: Path, ledger: Path) -> None:
-    hasty = staged(tmp_path, 1, {"compareMs": 0}, reading := Reading())
+def test_only_unverified_files_are_read_when_no_comparison_time_is_allowed(tmp_path: Path, ledger: Path) -> None:
+    hasty = stage_and_get_survey(tmp_path, 1, {"compareMs": 0}, reading := Reading())
     left = sum((ledger / name).stat().st_size for name in (FIRST, SECOND))
     assert reading.done == reading.total == sum(path.stat().st_size for path in ledger.iterdir()) - left
-    assert hasty == replace(staged(tmp_path, 2, {}), uncompared_bytes=left)
+    assert hasty == replace(stage_and_get_survey(tmp_path, 2, {}), uncompared_bytes=left)
 
 
 @pytest.mark.parametrize(("seconds", "left"), [(0, [FIRST, SECOND]), (1.5, [SECOND]), (2.5, [])])
-def test_files_are_compared_until_the_time_is_up(tmp_path: Path, ledger: Path, seconds: float, left: list[str]) -> None:
+def test_files_are_compared_until_the_deadline(tmp_path: Path, ledger: Path, seconds: float, left: list[str]) -> None:
     clock = itertools.count(0.0).__next__
     _, uncompared = survey_with_comparison_deadline(seconds, tmp_path, read_lineage([ledger]), silent, Reading(), clock)
     assert [file.path.name for file in uncompared] == left
 
 
-def test_the_ledger_is_as_good_as_just_verified_only_after_its_comparer(tmp_path: Path, ledger: Path) -> None:
+def test_verification_time_advances_only_after_the_comparer_succeeds(tmp_path: Path, ledger: Path) -> None:
     before = read_verified(tmp_path)
-    staged(tmp_path, 1, {"compareMs": 0})
+    stage_and_get_survey(tmp_path, 1, {"compareMs": 0})
     assert read_verified(tmp_path).read_at == before.read_at
-    assert compared(tmp_path) == (0, "")
+    assert run_comparer(tmp_path) == (0, "")
     assert read_verified(tmp_path).read_at > before.read_at
     assert read_verified(tmp_path).files == before.files
 
 
-def test_a_comparer_finds_a_lost_bit_and_so_does_whoever_follows(tmp_path: Path, ledger: Path, wording) -> None:
+def test_flipped_bit_is_detected_by_the_comparer_and_by_later_surveys(tmp_path: Path, ledger: Path, wording) -> None:
     lose_a_bit(ledger / SECOND, SAMPLE)
-    assert staged(tmp_path, 1, {"compareMs": 0}).sound
-    code, said = compared(tmp_path)
+    assert stage_and_get_survey(tmp_path, 1, {"compareMs": 0}).sound
+    code, said = run_comparer(tmp_path)
     assert code == 1
     assert SECOND in said
     assert said == wording
     assert not survey_on_volume(tmp_path, read_lineage([ledger]), silent, Reading()).sound
 
 
-def test_a_comparer_fails_where_a_file_is_gone(tmp_path: Path, ledger: Path) -> None:
-    staged(tmp_path, 1, {"compareMs": 0})
+def test_comparer_fails_when_a_file_is_missing(tmp_path: Path, ledger: Path) -> None:
+    stage_and_get_survey(tmp_path, 1, {"compareMs": 0})
     (ledger / FIRST).unlink()
-    assert compared(tmp_path)[0] == 1
+    assert run_comparer(tmp_path)[0] == 1
 
 
 @pytest.mark.usefixtures("ledger")
-def test_a_comparer_fails_that_was_left_no_list(tmp_path: Path) -> None:
-    staged(tmp_path, 1, {})
-    assert compared(tmp_path)[0] == 1
+def test_comparer_fails_without_a_list_of_files(tmp_path: Path) -> None:
+    stage_and_get_survey(tmp_path, 1, {})
+    assert run_comparer(tmp_path)[0] == 1
 
 
-def test_nothing_is_left_to_compare_of_a_ledger_that_is_damaged_anyway(tmp_path: Path, ledger: Path) -> None:
+def test_damaged_ledger_leaves_no_files_to_compare(tmp_path: Path, ledger: Path) -> None:
     lose_a_bit(ledger / "ledger_116-167.committed", 1000)
-    found = staged(tmp_path, 1, {"compareMs": 0})
+    found = stage_and_get_survey(tmp_path, 1, {"compareMs": 0})
     assert (found.sound, found.uncompared_bytes) == (False, 0)

@@ -1,4 +1,4 @@
-"""What a joiner waits for: `stage` must not import what only reading a ledger needs."""
+"""Imports delay a joiner's start, so `stage` loads the ledger reader only when it needs it."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 pytestmark = pytest.mark.component
 
 
-def test_what_reads_ledgers_is_imported_only_where_it_is_needed() -> None:
+def test_stage_does_not_import_the_ledger_reader_at_startup() -> None:
     program = "import sys, ccf_operator.stage.__main__; print(*sys.modules)"
     imported = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True

@@ -1,4 +1,4 @@
-"""What a joiner is spared, with what is on its volume and with what another volume has; the transfer is a real one."""
+"""A joiner gets a snapshot and history from its own volume or from another one. The transfers are real."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ from unit.stage.volumes import (
 pytestmark = pytest.mark.component
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
-OWN = {"lineage": [0], "service": SERVICE, "joins": SERVICE}
-EMPTY = {"joins": SERVICE}
+OWN_LEDGER = {"lineage": [0], "service": SERVICE, "joins": SERVICE}
+NO_LEDGER = {"joins": SERVICE}
 
 
 @pytest.fixture
 def source(tmp_path: Path) -> Path:
-    """The volume of the node that is joined through."""
+    """The volume of the join target."""
     volume = tmp_path / "source"
     with_snapshots(volume)
     return volume
@@ -62,7 +62,7 @@ def target(tmp_path: Path) -> Path:
     return volume
 
 
-def joined(volume: Path, generation: int, history: dict[str, Any], receive: Any = from_nobody) -> Report:
+def stage_joiner(volume: Path, generation: int, history: dict[str, Any], receive: Any = from_nobody) -> Report:
     return stage(volume, plan(generation, "Join", history={"leastSnapshot": 1, **history}), silent, receive=receive)
 
 
@@ -70,18 +70,18 @@ def joined(volume: Path, generation: int, history: dict[str, Any], receive: Any 
     ("error", "outcome"),
     [(errno.ENOSPC, Outcome.NO_ROOM), (errno.EDQUOT, Outcome.NO_ROOM), (errno.EIO, Outcome.FAILED)],
 )
-def test_a_volume_without_room_is_told_from_one_that_fails(target: Path, error: int, outcome: Outcome) -> None:
+def test_full_disk_and_io_error_have_different_outcomes(target: Path, error: int, outcome: Outcome) -> None:
     def receive(_request: HistoryRequest, _generation: Path) -> bool:
         raise OSError(error, "9 bytes are to be received, and 5 are free")
 
-    report = joined(target, 0, EMPTY, receive)
+    report = stage_joiner(target, 0, NO_LEDGER, receive)
     assert report.outcome is outcome
     assert "9 bytes" in (report.error or "")
 
 
-def test_a_volume_with_the_ledger_and_a_snapshot_needs_nobody(target: Path) -> None:
+def test_volume_with_a_ledger_and_a_snapshot_needs_no_sender(target: Path) -> None:
     with_snapshots(target)
-    report = joined(target, 1, OWN)
+    report = stage_joiner(target, 1, OWN_LEDGER)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 167)
     assert names(target / "gen-1") == {"manifest.json", "ledger", "snapshots", "history"}
     assert names(target / "gen-1" / "history") == COMMITTED
@@ -90,23 +90,23 @@ def test_a_volume_with_the_ledger_and_a_snapshot_needs_nobody(target: Path) -> N
 @pytest.mark.parametrize(
     "history",
     [
-        {**OWN, "service": "ab" * 32},
-        {**OWN, "until": "2.182"},
-        {**OWN, "until": "1.999"},
-        {**OWN, "lineage": [0], "leastSnapshot": 168},
+        {**OWN_LEDGER, "service": "ab" * 32},
+        {**OWN_LEDGER, "until": "2.182"},
+        {**OWN_LEDGER, "until": "1.999"},
+        {**OWN_LEDGER, "lineage": [0], "leastSnapshot": 168},
     ],
     ids=["of another service", "it goes on after the end", "of a later view", "too old a snapshot"],
 )
-def test_a_ledger_that_may_be_another_one_is_not_used(target: Path, history: dict[str, Any]) -> None:
+def test_local_ledger_that_does_not_match_the_plan_is_not_used(target: Path, history: dict[str, Any]) -> None:
     with_snapshots(target)
-    report = joined(target, 1, history)
+    report = stage_joiner(target, 1, history)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
     assert (names(target / "gen-1" / "history"), names(target / "gen-1" / "snapshots")) == (set(), set())
 
 
-def test_an_empty_volume_gets_all_before_the_snapshot_and_is_whole_by_itself(source: Path, target: Path) -> None:
+def test_empty_volume_receives_the_snapshot_and_all_earlier_files(source: Path, target: Path) -> None:
     carried = Carried(source)
-    report = joined(target, 0, EMPTY, carried)
+    report = stage_joiner(target, 0, NO_LEDGER, carried)
     assert carried.failure is None
     assert (report.outcome, report.snapshot, carried.asked) == (Outcome.STAGED, 167, HistoryRequest(0, 1))
     assert names(target / "gen-0") == {"manifest.json", "ledger", "snapshots", "history"}
@@ -114,56 +114,56 @@ def test_an_empty_volume_gets_all_before_the_snapshot_and_is_whole_by_itself(sou
     assert survey(ledger_directories(target, [0])).committed_end == 167
 
 
-def test_a_volume_that_has_the_ledger_gets_only_what_it_lacks(source: Path, target: Path) -> None:
+def test_volume_with_a_partial_ledger_receives_only_the_missing_files(source: Path, target: Path) -> None:
     old = with_snapshots(target)
     shutil.rmtree(old / "snapshots")
     (old / "ledger" / "ledger_116-167.committed").unlink()
     (old / "ledger" / "ledger_168").unlink()
     carried = Carried(source)
-    report = joined(target, 1, OWN, carried)
+    report = stage_joiner(target, 1, OWN_LEDGER, carried)
     assert (report.snapshot, carried.asked) == (167, HistoryRequest(115, 1))
     linked = {path.name for path in (target / "gen-1" / "history").iterdir() if path.stat().st_nlink > 1}
     assert linked == {"ledger_1-42.committed", "ledger_43-115.committed"}
 
 
-MISSED = {"lineage": [0], "joins": SERVICE}
-"""The plan for a volume that has missed a recovery: nobody says that its ledger is part of the one joined."""
+MISSED_RECOVERY = {"lineage": [0], "joins": SERVICE}
+"""The plan for a volume that missed a recovery. It does not state that this ledger is part of the current one."""
 
 
-def shared(directory: Path) -> set[str]:
-    """The files that take no room of their own."""
+def hard_linked(directory: Path) -> set[str]:
+    """Return the names of the files that have more than one hard link."""
     return {path.name for path in directory.iterdir() if path.stat().st_nlink > 1}
 
 
 @pytest.mark.parametrize(("until", "after"), [(None, 167), ("2.167", 167), ("2.166", 115), ("2.41", 0)])
-def test_a_volume_that_missed_a_recovery_is_not_sent_what_it_has_of_the_recovered_ledger(
+def test_volume_that_missed_a_recovery_reuses_its_part_of_the_recovered_ledger(
     source: Path, target: Path, until: str | None, after: int
 ) -> None:
     with_snapshots(target)
     carried = Carried(source)
-    report = joined(target, 1, {**MISSED, "until": until}, carried)
+    report = stage_joiner(target, 1, {**MISSED_RECOVERY, "until": until}, carried)
     assert (report.snapshot, carried.asked) == (167, HistoryRequest(after, 1))
     assert names(target / "gen-1" / "history") == COMMITTED
-    assert shared(target / "gen-1" / "history") == {it for it in COMMITTED if int(it[:-10].split("-")[1]) <= after}
+    assert hard_linked(target / "gen-1" / "history") == {it for it in COMMITTED if int(it[:-10].split("-")[1]) <= after}
 
 
 def test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice(tmp_path: Path) -> None:
     with_snapshots(source := tmp_path / "source")
     with_snapshots(target := tmp_path / "target")
-    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
-    assert shared(target / "gen-1" / "history") == COMMITTED
+    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
+    assert hard_linked(target / "gen-1" / "history") == COMMITTED
 
 
 @pytest.mark.parametrize("fixture", ["divergent/n0", "lagging/n0"])
-def test_what_it_has_of_another_ledger_does_not_get_into_its_history(source: Path, target: Path, fixture: str) -> None:
+def test_local_files_of_another_ledger_are_not_added_to_the_history(source: Path, target: Path, fixture: str) -> None:
     old = put_ledger(target, 0, fixture)
     before = fingerprints(old)
-    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
-    assert (names(target / "gen-1" / "history"), shared(target / "gen-1" / "history")) == (COMMITTED, set())
+    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
+    assert (names(target / "gen-1" / "history"), hard_linked(target / "gen-1" / "history")) == (COMMITTED, set())
     assert fingerprints(old) == before
 
 
-def test_a_file_that_is_whole_by_itself_and_fits_by_its_name_alone_is_sent_anew(source: Path, target: Path) -> None:
+def test_valid_local_file_with_the_right_name_from_another_ledger_is_replaced(source: Path, target: Path) -> None:
     other = WrittenService(target / "gen-0" / "ledger")
     other.create()
     other.open()
@@ -172,21 +172,21 @@ def test_a_file_that_is_whole_by_itself_and_fits_by_its_name_alone_is_sent_anew(
     other.close()
     assert "ledger_1-42.committed" in names(target / "gen-0" / "ledger")
     sent = BreaksAt("none")
-    assert joined(target, 1, MISSED, Carried(source, on_file=sent)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source, on_file=sent)).snapshot == 167
     assert sent.sent.index("ledger_43-115.committed") < sent.sent.index("ledger_1-42.committed"), "it was tried"
-    assert (names(target / "gen-1" / "history"), shared(target / "gen-1" / "history")) == (COMMITTED, set())
+    assert (names(target / "gen-1" / "history"), hard_linked(target / "gen-1" / "history")) == (COMMITTED, set())
 
 
-def test_what_it_has_beyond_the_snapshot_does_not_get_into_its_history(tmp_path: Path) -> None:
+def test_local_files_after_the_snapshot_are_not_added_to_the_history(tmp_path: Path) -> None:
     with_snapshots(source := tmp_path / "source")
     with_snapshots(target := tmp_path / "target")
     (source / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
-    assert joined(target, 1, MISSED, Carried(source)).snapshot == 42
+    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 42
     assert names(target / "gen-1" / "history") == {"ledger_1-42.committed"}
 
 
-def merge(ledger: Path, first: int, middle: int, last: int) -> None:
-    """Make one file of two. Each has the offset of its table, its entries, and the table of where these begin."""
+def merge_chunks(ledger: Path, first: int, middle: int, last: int) -> None:
+    """Merge two ledger files. Each holds the offset of its table, its entries, and the table of entry offsets."""
     entries, table = b"", b""
     for path in (ledger / f"ledger_{first}-{middle}.committed", ledger / f"ledger_{middle + 1}-{last}.committed"):
         content = path.read_bytes()
@@ -197,30 +197,33 @@ def merge(ledger: Path, first: int, middle: int, last: int) -> None:
     (ledger / f"ledger_{first}-{last}.committed").write_bytes(struct.pack("<Q", 8 + len(entries)) + entries + table)
 
 
-def test_where_its_files_end_elsewhere_than_the_senders_all_are_sent(source: Path, target: Path) -> None:
-    merge(source / "gen-0" / "ledger", 43, 115, 167)
+def test_all_files_are_sent_when_the_local_chunk_boundaries_differ(source: Path, target: Path) -> None:
+    merge_chunks(source / "gen-0" / "ledger", 43, 115, 167)
     old = with_snapshots(target) / "ledger"
-    merge(old, 1, 42, 115)
+    merge_chunks(old, 1, 42, 115)
     (old / "ledger_116-167.committed").unlink()
-    assert joined(target, 1, {**MISSED, "leastSnapshot": 167, "required": True}, Carried(source)).snapshot == 167
+    assert (
+        stage_joiner(target, 1, {**MISSED_RECOVERY, "leastSnapshot": 167, "required": True}, Carried(source)).snapshot
+        == 167
+    )
     assert names(target / "gen-1" / "history") == {"ledger_1-42.committed", "ledger_43-167.committed"}
 
 
-def test_without_a_sender_nothing_proves_what_it_has(target: Path) -> None:
+def test_volume_that_missed_a_recovery_reuses_nothing_without_a_sender(target: Path) -> None:
     with_snapshots(target)
-    report = joined(target, 1, MISSED)
+    report = stage_joiner(target, 1, MISSED_RECOVERY)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
     assert (names(target / "gen-1" / "history"), names(target / "gen-1" / "snapshots")) == (set(), set())
 
 
-def test_a_damaged_file_of_it_is_sent_anew(source: Path, target: Path) -> None:
+def test_damaged_local_file_is_replaced_by_the_sender(source: Path, target: Path) -> None:
     put_ledger(target, 0, "damaged/committed-chunk-bits-flipped")
-    assert joined(target, 1, MISSED, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
     assert survey(ledger_directories(target, [1])).last_signed == TxID(2, 167)
 
 
-def test_files_of_a_connection_that_broke_do_no_harm(source: Path, target: Path) -> None:
-    """What proved the snapshot of then comes before the one of now: the same files in another place."""
+def test_transfer_succeeds_despite_files_left_by_a_broken_connection(source: Path, target: Path) -> None:
+    """The evidence for the earlier snapshot is history for the new one, so the same files are in two places."""
 
     def receive(request: HistoryRequest, generation: Path) -> bool:
         for name in ("ledger_43-115.committed", "ledger_116-167.committed"):
@@ -228,19 +231,19 @@ def test_files_of_a_connection_that_broke_do_no_harm(source: Path, target: Path)
         shutil.copy(source / "gen-0" / "snapshots" / "snapshot_42_45.committed", generation / "snapshots")
         return Carried(source)(request, generation)
 
-    assert joined(target, 0, EMPTY, receive).snapshot == 167
+    assert stage_joiner(target, 0, NO_LEDGER, receive).snapshot == 167
     assert names(target / "gen-0" / "history") == COMMITTED
     assert names(target / "gen-0" / "snapshots") == {"snapshot_167_174.committed"}
 
 
-def used(volume: Path) -> int:
-    """Bytes of all files, each counted once however many names it has."""
+def used_bytes(volume: Path) -> int:
+    """Return the total size of all files, counting hard links once."""
     stats = (path.stat() for path in volume.rglob("*") if path.is_file())
     return sum({it.st_ino: it.st_size for it in stats}.values())
 
 
 class BreaksAt:
-    """Ends a connection when a file is about to be sent, as often as it is told; `sent` are the names of the others."""
+    """Breaks the connection before `file` is sent, up to `times` times. `sent` lists the files that were sent."""
 
     def __init__(self, file: str, times: int = 1) -> None:
         self.file, self.times = file, times
@@ -253,8 +256,8 @@ class BreaksAt:
         self.sent.append(file)
 
 
-class SeesNames(Reading):
-    """Notes what has the name of a ledger file or of a snapshot before it is whole."""
+class PartialFileDetector(Reading):
+    """Records the ledger files and snapshots that have their final name while they are incomplete."""
 
     def __init__(self, source: Path, target: Path) -> None:
         super().__init__()
@@ -268,43 +271,47 @@ class SeesNames(Reading):
         self.cut_off |= {path.name for path in there if path.stat().st_size < whole[path.name]}
 
 
-def test_no_file_has_its_name_before_it_is_whole(source: Path, target: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The pod may be killed at any time, and the next joiner takes what has such a name for whole."""
+def test_received_file_gets_its_final_name_only_when_complete(
+    source: Path, target: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The pod can be killed at any time, and the next joiner assumes that a file with its final name is complete."""
     monkeypatch.setattr(durable_files, "PIECE", 1 << 12)
-    reading = SeesNames(source / "gen-0", target / "gen-0")
-    assert joined(target, 0, EMPTY, Carried(source, reading=reading)).snapshot == 167
+    reading = PartialFileDetector(source / "gen-0", target / "gen-0")
+    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, reading=reading)).snapshot == 167
     assert reading.cut_off == set()
 
 
-def test_after_a_connection_broke_only_what_is_lacking_is_sent(source: Path, target: Path) -> None:
+def test_only_missing_files_are_sent_after_a_broken_connection(source: Path, target: Path) -> None:
     breaks = BreaksAt("ledger_116-167.committed")
-    assert joined(target, 0, EMPTY, Carried(source, on_file=breaks, senders=2)).snapshot == 167
+    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, on_file=breaks, senders=2)).snapshot == 167
     assert breaks.sent.count("ledger_1-42.committed") == 1
     assert names(target / "gen-0" / "history") == COMMITTED
 
 
-def test_what_is_replaced_counts_as_room(source: Path, target: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    room = used(source) + 4096
-    monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=room - used(target)))
-    report = joined(target, 0, EMPTY, Carried(source, on_file=BreaksAt("ledger_168"), senders=2))
+def test_files_that_will_be_replaced_count_as_free_space(
+    source: Path, target: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    room = used_bytes(source) + 4096
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=room - used_bytes(target)))
+    report = stage_joiner(target, 0, NO_LEDGER, Carried(source, on_file=BreaksAt("ledger_168"), senders=2))
     assert (report.error, report.snapshot) == (None, 167)
 
 
-def test_joiners_that_fail_one_after_the_other_leave_no_more_than_the_first(source: Path, target: Path) -> None:
+def test_repeated_joiner_failures_do_not_accumulate_files(source: Path, target: Path) -> None:
     taken = []
     for generation in range(3):
         breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
-        assert joined(target, generation, {**EMPTY, "required": True}, breaks).outcome is Outcome.NO_SNAPSHOT
-        taken.append(used(target) - used(target / "verified"))
+        assert stage_joiner(target, generation, {**NO_LEDGER, "required": True}, breaks).outcome is Outcome.NO_SNAPSHOT
+        taken.append(used_bytes(target) - used_bytes(target / "verified"))
     assert taken[2] - taken[0] < 4096
     last = BreaksAt("none")
-    assert joined(target, 3, EMPTY, Carried(source, on_file=last)).snapshot == 167
+    assert stage_joiner(target, 3, NO_LEDGER, Carried(source, on_file=last)).snapshot == 167
     assert set(last.sent) == {"snapshot_167_174.committed", "ledger_168"}
 
 
-def killed(source: Path, target: Path) -> Path:
-    """A generation whose joiner was killed while it received: two files of the ledger are whole."""
-    joined(target, 0, EMPTY)
+def killed_joiner_generation(source: Path, target: Path) -> Path:
+    """Return the generation of a joiner that was killed during a transfer, with two complete ledger files."""
+    stage_joiner(target, 0, NO_LEDGER)
     generation = target / "gen-0"
     for name in ("ledger_1-42.committed", "ledger_43-115.committed"):
         shutil.copy(source / "gen-0" / "ledger" / name, generation / "history")
@@ -315,55 +322,55 @@ def killed(source: Path, target: Path) -> Path:
     return generation
 
 
-def test_what_a_killed_joiner_left_is_gone_but_for_the_ledger(source: Path, target: Path) -> None:
-    generation = killed(source, target)
+def test_files_of_a_killed_joiner_are_removed_except_for_complete_history(source: Path, target: Path) -> None:
+    generation = killed_joiner_generation(source, target)
     carried = Carried(source)
-    assert (joined(target, 1, EMPTY, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
+    assert (stage_joiner(target, 1, NO_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
     assert names(generation) == {"manifest.json", "ledger", "snapshots", "history"}
     assert names(generation / "snapshots") == set()
     assert names(generation / "history") == {"ledger_1-42.committed", "ledger_43-115.committed"}
 
 
 @pytest.mark.parametrize("why", ["it has written", "its ledger is gone on with", "it recovers"])
-def test_nothing_is_removed_that_a_node_needs(source: Path, target: Path, why: str) -> None:
-    generation = killed(source, target)
-    history: dict[str, Any] = EMPTY
+def test_cleanup_keeps_a_generation_that_a_node_needs(source: Path, target: Path, why: str) -> None:
+    generation = killed_joiner_generation(source, target)
+    history: dict[str, Any] = NO_LEDGER
     if why == "it has written":
         (generation / "ledger" / "ledger_168").write_bytes(b"")
     elif why == "it recovers":
         manifest = json.loads((generation / "manifest.json").read_text())
         (generation / "manifest.json").write_text(json.dumps({**manifest, "command": "Recover"}))
     else:
-        history = OWN
+        history = OWN_LEDGER
     before = fingerprints(generation)
-    joined(target, 1, history, Carried(source))
+    stage_joiner(target, 1, history, Carried(source))
     assert fingerprints(generation) == before
 
 
-def test_a_cut_off_file_of_an_earlier_version_is_received_again(source: Path, target: Path) -> None:
-    """Such a one had its name from the beginning."""
-    generation = killed(source, target)
+def test_partial_file_from_an_earlier_operator_version_is_received_again(source: Path, target: Path) -> None:
+    """Earlier versions gave a file its final name before it was complete."""
+    generation = killed_joiner_generation(source, target)
     (generation / "history" / "ledger_116-167.committed.part").rename(
         generation / "history" / "ledger_116-167.committed"
     )
     carried = Carried(source)
-    assert (joined(target, 1, EMPTY, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
+    assert (stage_joiner(target, 1, NO_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
 
 
-def test_what_a_failed_joiner_received_after_its_own_ledger_is_not_sent_again(source: Path, target: Path) -> None:
+def test_files_that_a_failed_joiner_added_to_its_local_ledger_are_not_sent_again(source: Path, target: Path) -> None:
     old = with_snapshots(target)
     shutil.rmtree(old / "snapshots")
     (old / "ledger" / "ledger_116-167.committed").unlink()
     (old / "ledger" / "ledger_168").unlink()
     breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
-    failed = joined(target, 1, {**OWN, "required": True}, breaks)
+    failed = stage_joiner(target, 1, {**OWN_LEDGER, "required": True}, breaks)
     assert failed.outcome is Outcome.NO_SNAPSHOT
     carried = Carried(source)
-    assert (joined(target, 2, OWN, carried).snapshot, carried.asked) == (167, HistoryRequest(167, 1))
+    assert (stage_joiner(target, 2, OWN_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(167, 1))
 
 
 @pytest.mark.parametrize("comes_again", [True, False])
-def test_the_files_before_its_own_snapshot_stay_when_what_is_received_proves_nothing(
+def test_joiner_keeps_its_own_snapshot_and_history_when_the_received_evidence_is_damaged(
     source: Path, target: Path, comes_again: bool
 ) -> None:
     (with_snapshots(target) / "snapshots" / "snapshot_167_174.committed").unlink()
@@ -376,13 +383,13 @@ def test_the_files_before_its_own_snapshot_stay_when_what_is_received_proves_not
     def receive(request: HistoryRequest, generation: Path) -> bool:
         return next(senders, from_nobody)(request, generation)
 
-    report = joined(target, 1, {**OWN, "recentSnapshot": 43}, receive)
+    report = stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": 43}, receive)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 42)
     assert names(target / "gen-1" / "history") == {"ledger_1-42.committed"}
     assert survey(ledger_directories(target, [1])).last_signed == TxID(2, 42)
 
 
-def test_a_file_that_is_closed_while_others_are_sent_comes_all_the_same(source: Path, target: Path) -> None:
+def test_file_that_is_committed_during_the_transfer_is_still_sent(source: Path, target: Path) -> None:
     ledger = source / "gen-0" / "ledger"
 
     def close(_event: str, **_facts: object) -> None:
@@ -390,75 +397,75 @@ def test_a_file_that_is_closed_while_others_are_sent_comes_all_the_same(source: 
             (ledger / "ledger_168").rename(ledger / "ledger_168-183.committed")
 
     carried = Carried(source, on_file=close)
-    assert (joined(target, 0, EMPTY, carried).snapshot, carried.failure) == (167, None)
+    assert (stage_joiner(target, 0, NO_LEDGER, carried).snapshot, carried.failure) == (167, None)
 
 
-def test_for_a_snapshot_that_cannot_be_read_the_one_before_it_is_sent(source: Path, target: Path) -> None:
+def test_previous_snapshot_is_sent_when_the_newest_is_unreadable(source: Path, target: Path) -> None:
     newest = next((source / "gen-0" / "snapshots").glob("snapshot_167_*"))
     newest.unlink()
     newest.symlink_to("/proc/sys/vm/drop_caches")  # a regular file that not even root may read
-    assert joined(target, 0, EMPTY, Carried(source, patience=5)).snapshot == 42
+    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, patience=5)).snapshot == 42
 
 
-def test_for_a_damaged_snapshot_the_one_before_it_is_sent(source: Path, target: Path) -> None:
+def test_previous_snapshot_is_sent_when_the_newest_is_damaged(source: Path, target: Path) -> None:
     newest = source / "gen-0" / "snapshots" / "snapshot_167_174.committed"
     newest.write_bytes(newest.read_bytes()[:-1])
-    report = joined(target, 0, {**EMPTY, "required": True}, Carried(source))
+    report = stage_joiner(target, 0, {**NO_LEDGER, "required": True}, Carried(source))
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 42)
     assert names(target / "gen-0" / "history") == {"ledger_1-42.committed"}
 
 
-def test_what_a_joiner_before_had_been_given_is_not_sent_again(source: Path, target: Path) -> None:
-    joined(target, 0, EMPTY, Carried(source))
+def test_history_of_an_earlier_joiner_is_not_sent_again(source: Path, target: Path) -> None:
+    stage_joiner(target, 0, NO_LEDGER, Carried(source))
     again = Carried(source)
-    assert (joined(target, 1, EMPTY, again).snapshot, again.asked) == (167, HistoryRequest(167, 1))
+    assert (stage_joiner(target, 1, NO_LEDGER, again).snapshot, again.asked) == (167, HistoryRequest(167, 1))
     assert {path.stat().st_nlink for path in (target / "gen-1" / "history").iterdir()} == {2}
 
 
-def test_what_has_rotted_of_what_it_had_been_given_is_sent_anew(source: Path, target: Path) -> None:
-    """The note on the volume does not know of it: a backup has found it, say, and the plan names no lineage."""
+def test_corrupted_history_of_an_earlier_joiner_is_sent_again(source: Path, target: Path) -> None:
+    """The volume's checkpoint does not show the damage. A backup may have found it, so the plan has no lineage."""
     with_snapshots(target)
-    assert joined(target, 1, OWN).snapshot == 167
+    assert stage_joiner(target, 1, OWN_LEDGER).snapshot == 167
     lose_a_bit(target / "gen-1" / "history" / "ledger_43-115.committed", SAMPLE)
     carried = Carried(source)
-    assert joined(target, 2, EMPTY, carried).snapshot == 167
+    assert stage_joiner(target, 2, NO_LEDGER, carried).snapshot == 167
     assert survey([target / "gen-2" / "history"]).sound
     assert carried.asked == HistoryRequest(42, 1)
 
 
-def test_what_it_had_been_given_of_another_ledger_is_sent_anew(source: Path, target: Path) -> None:
+def test_earlier_history_from_another_ledger_is_replaced(source: Path, target: Path) -> None:
     given = target / "gen-0" / "history"
     given.mkdir(parents=True)
     shutil.copy(LEDGERS / "divergent" / "n0" / "ledger" / "ledger_1-52.committed", given)
-    assert joined(target, 1, EMPTY, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, NO_LEDGER, Carried(source)).snapshot == 167
     assert names(target / "gen-1" / "history") == COMMITTED
 
 
 @pytest.mark.parametrize(("recent", "snapshot"), [(42, 42), (43, 167)])
-def test_an_old_snapshot_of_its_own_is_used_only_if_there_is_no_later_one(
+def test_old_local_snapshot_is_used_only_if_no_newer_snapshot_is_available(
     source: Path, target: Path, recent: int, snapshot: int
 ) -> None:
     (with_snapshots(target) / "snapshots" / "snapshot_167_174.committed").unlink()
-    assert joined(target, 1, {**OWN, "recentSnapshot": recent}, Carried(source)).snapshot == snapshot
-    assert joined(target, 2, {**OWN, "recentSnapshot": recent}).snapshot == 42
+    assert stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": recent}, Carried(source)).snapshot == snapshot
+    assert stage_joiner(target, 2, {**OWN_LEDGER, "recentSnapshot": recent}).snapshot == 42
     assert names(target / "gen-2" / "history") == {"ledger_1-42.committed"}
 
 
-def test_without_a_sender_it_copies_the_ledger_unless_it_would_be_refused(target: Path, wording) -> None:
-    assert joined(target, 0, EMPTY).outcome is Outcome.STAGED
-    refused = joined(target, 1, {**EMPTY, "required": True, "leastSnapshot": 167})
+def test_staging_without_a_sender_fails_only_if_a_snapshot_is_required(target: Path, wording) -> None:
+    assert stage_joiner(target, 0, NO_LEDGER).outcome is Outcome.STAGED
+    refused = stage_joiner(target, 1, {**NO_LEDGER, "required": True, "leastSnapshot": 167})
     assert refused.outcome is Outcome.NO_SNAPSHOT
     assert "167" in refused.error
     assert refused.error == wording
 
 
-def test_a_source_without_a_snapshot_that_fits_says_so_at_once(source: Path, target: Path) -> None:
+def test_transfer_ends_without_error_when_the_sender_has_no_suitable_snapshot(source: Path, target: Path) -> None:
     carried = Carried(source)
-    report = joined(target, 0, {**EMPTY, "leastSnapshot": 168}, carried)
+    report = stage_joiner(target, 0, {**NO_LEDGER, "leastSnapshot": 168}, carried)
     assert (report.snapshot, carried.failure) == (None, None)
 
 
-def test_what_does_not_prove_itself_is_removed(tmp_path: Path) -> None:
+def test_received_files_that_fail_verification_are_removed(tmp_path: Path) -> None:
     source, target = tmp_path / "source", tmp_path / "target"
     with_snapshots(source)
     target.mkdir()
@@ -466,32 +473,32 @@ def test_what_does_not_prove_itself_is_removed(tmp_path: Path) -> None:
     data = bytearray(damaged.read_bytes())
     data[len(data) // 2] ^= 1
     damaged.write_bytes(data)
-    assert joined(target, 0, EMPTY, Carried(source)).snapshot is None
+    assert stage_joiner(target, 0, NO_LEDGER, Carried(source)).snapshot is None
     assert (names(target / "gen-0" / "history"), names(target / "gen-0" / "snapshots")) == (set(), set())
 
 
-def test_the_ledger_of_another_service_is_not_taken(source: Path, target: Path) -> None:
-    assert joined(target, 0, {"joins": "ab" * 32}, Carried(source)).snapshot is None
+def test_received_ledger_of_another_service_is_rejected(source: Path, target: Path) -> None:
+    assert stage_joiner(target, 0, {"joins": "ab" * 32}, Carried(source)).snapshot is None
 
 
-def test_whoever_does_not_know_the_token_gets_nothing_and_gives_nothing(source: Path, target: Path) -> None:
+def test_sender_with_the_wrong_token_is_rejected(source: Path, target: Path) -> None:
     carried = Carried(source, known="another", patience=0.5)
-    assert joined(target, 0, EMPTY, carried).snapshot is None
+    assert stage_joiner(target, 0, NO_LEDGER, carried).snapshot is None
     assert isinstance(carried.failure, TransferFailed)
 
 
-def test_a_disk_without_room_for_it_is_told_before_it_is_full(
+def test_lack_of_disk_space_is_reported_before_any_history_is_received(
     source: Path, target: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=1000))
-    report = joined(target, 0, EMPTY, Carried(source))
+    report = stage_joiner(target, 0, NO_LEDGER, Carried(source))
     assert report.outcome is Outcome.NO_ROOM
     assert "1,000" in report.error
     assert (report.missing_bytes or 0) > 0
     assert names(target / "gen-0" / "history") == set()
 
 
-def test_whoever_says_what_is_no_answer_is_sent_away(target: Path) -> None:
+def test_sender_with_a_malformed_response_is_rejected(target: Path) -> None:
     def talk(port: int) -> None:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -504,11 +511,11 @@ def test_whoever_says_what_is_no_answer_is_sent_away(target: Path) -> None:
             threading.Thread(target=talk, args=(facts["port"],)).start()
 
     receiver = Receiver("127.0.0.1", 0, "t", say, Reading(), patience=0.5)
-    report = joined(target, 0, EMPTY, receiver.receive)
+    report = stage_joiner(target, 0, NO_LEDGER, receiver.receive)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
 
 
-def test_the_token_is_not_kept(target: Path) -> None:
-    joined(target, 0, {**EMPTY, "token": "secret"})
+def test_transfer_token_is_not_stored_in_the_manifest(target: Path) -> None:
+    stage_joiner(target, 0, {**NO_LEDGER, "token": "secret"})
     assert "secret" not in (target / "gen-0" / "manifest.json").read_text()
     assert json.loads((target / "gen-0" / "manifest.json").read_text())["command"] == "Join"

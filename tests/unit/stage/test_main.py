@@ -28,14 +28,14 @@ def run(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
 
 
 def stage(tmp_path: Path, plan: object) -> tuple[int, dict[str, object], list[dict[str, object]]]:
-    """Exit code, termination message, and what was printed."""
+    """Run the program, and return its exit code, termination message and log events."""
     (tmp_path / "stage.json").write_text(plan if isinstance(plan, str) else json.dumps(plan))
     log = tmp_path / "termination-log"
     ended = run("--plan", tmp_path / "stage.json", "--volume", tmp_path / "volume", "--termination-log", log)
     return ended.returncode, json.loads(log.read_text()), [json.loads(line) for line in ended.stdout.splitlines()]
 
 
-def test_the_exit_codes_and_what_is_said(tmp_path: Path) -> None:
+def test_stage_logs_its_progress_and_exits_with_the_code_for_each_outcome(tmp_path: Path) -> None:
     put_ledger(tmp_path / "volume", 0, "damaged/intact")
     code, message, printed = stage(tmp_path, plan_json(1))
     assert (code, message["outcome"]) == (0, "Staged")
@@ -49,7 +49,7 @@ def test_the_exit_codes_and_what_is_said(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("plan", ["{", {"version": 1}])
-def test_a_bad_plan_touches_nothing(tmp_path: Path, plan: object) -> None:
+def test_invalid_plan_leaves_the_volume_unchanged(tmp_path: Path, plan: object) -> None:
     (tmp_path / "volume").mkdir()
     code, message, _ = stage(tmp_path, plan)
     assert (code, message["outcome"]) == (2, "BadPlan")
@@ -57,7 +57,7 @@ def test_a_bad_plan_touches_nothing(tmp_path: Path, plan: object) -> None:
     assert not any((tmp_path / "volume").iterdir())
 
 
-def test_without_a_termination_log_it_still_stages(tmp_path: Path) -> None:
+def test_staging_succeeds_when_the_termination_log_cannot_be_written(tmp_path: Path) -> None:
     (tmp_path / "volume").mkdir()
     (tmp_path / "stage.json").write_text(json.dumps(plan_json(0, "Start")))
     ended = run(
@@ -67,7 +67,7 @@ def test_without_a_termination_log_it_still_stages(tmp_path: Path) -> None:
     assert "no-termination-message" in ended.stdout
 
 
-def test_a_process_killed_in_the_middle_leaves_a_claim(tmp_path: Path) -> None:
+def test_generation_stays_claimed_after_the_process_is_killed(tmp_path: Path) -> None:
     old = put_ledger(tmp_path / "volume", 0, "damaged/intact")
     before = fingerprints(old)
     (tmp_path / "stage.json").write_text(json.dumps(plan_json(1)))
@@ -95,7 +95,7 @@ def test_a_process_killed_in_the_middle_leaves_a_claim(tmp_path: Path) -> None:
     assert fingerprints(old) == before
 
 
-def test_a_person_may_survey_a_ledger() -> None:
+def test_survey_command_succeeds_only_for_an_intact_ledger() -> None:
     sound = run("survey", LEDGERS / "damaged/intact/ledger")
     assert (sound.returncode, json.loads(sound.stdout)["lastSigned"]) == (0, "2.183")
     damaged = run("survey", LEDGERS / "damaged/middle-chunk-missing/ledger")
@@ -103,7 +103,7 @@ def test_a_person_may_survey_a_ledger() -> None:
     assert run("survey", LEDGERS / "nowhere").returncode == 1
 
 
-def test_it_ends_when_told_to_though_process_1_of_a_container_is_deaf_by_default(tmp_path: Path) -> None:
+def test_stage_exits_on_sigterm_even_if_it_is_ignored_by_default_as_for_pid_1(tmp_path: Path) -> None:
     plan = tmp_path / "stage.json"
     os.mkfifo(plan)
     process = subprocess.Popen(
@@ -111,6 +111,6 @@ def test_it_ends_when_told_to_though_process_1_of_a_container_is_deaf_by_default
         env={**os.environ, "PYTHONPATH": str(OPERATOR)},
         preexec_fn=lambda: signal.signal(signal.SIGTERM, signal.SIG_IGN),
     )
-    with plan.open("w"):  # opened once the other side reads: it waits for a plan
+    with plan.open("w"):  # Blocks until the process opens the pipe and waits for its plan.
         process.terminate()
         assert process.wait(timeout=60) == 128 + signal.SIGTERM

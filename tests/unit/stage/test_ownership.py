@@ -1,4 +1,4 @@
-"""Volumes that a node of another user has written: nobody takes what cannot be read for damage."""
+"""Files that are unreadable because a node wrote them as another user are not treated as damaged."""
 
 from __future__ import annotations
 
@@ -21,53 +21,53 @@ from unit.stage.volumes import plan, put_ledger, silent
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 
-NODE, ANOTHER = 1000, 2000
-LAST = "gen-0/ledger/ledger_116-167.committed"
+NODE_UID, OTHER_UID = 1000, 2000
+LAST_CHUNK = "gen-0/ledger/ledger_116-167.committed"
 
 
 @pytest.fixture
 def volume() -> Iterator[Path]:
-    """A volume that belongs to the user of its node, and can be read by all but for its last committed file."""
-    with tempfile.TemporaryDirectory() as name:  # pytest's own is for its user alone
+    """A volume owned by the node's user. Other users can read everything except the last committed file."""
+    with tempfile.TemporaryDirectory() as name:  # Other users cannot access pytest's tmp_path.
         root = Path(name)
         put_ledger(root, 0, "damaged/intact")
         for path in (root, *root.rglob("*")):
-            os.chown(path, NODE, NODE)
+            os.chown(path, NODE_UID, NODE_UID)
             path.chmod(0o755 if path.is_dir() else 0o644)
         root.chmod(0o777)
-        (root / LAST).chmod(0o600)
+        (root / LAST_CHUNK).chmod(0o600)
         yield root
 
 
 @pytest.fixture
 def unreadable(volume: Path) -> Iterator[Path]:
-    """The same, while the test runs as another user, without root's rights."""
-    os.seteuid(ANOTHER)
+    """The same volume, while the test runs as another user without root privileges."""
+    os.seteuid(OTHER_UID)
     yield volume
     os.seteuid(0)
 
 
-def test_the_user_that_can_read_it_is_named(unreadable: Path) -> None:
+def test_error_names_the_unreadable_file_and_its_owner(unreadable: Path) -> None:
     with pytest.raises(OwnedByAnotherUser) as refused:
         require_readable_files(unreadable)
-    for fact in (LAST, str(NODE), str(ANOTHER), "spec.pods.runAsUser"):
+    for fact in (LAST_CHUNK, str(NODE_UID), str(OTHER_UID), "spec.pods.runAsUser"):
         assert fact in str(refused.value)
 
 
-def test_a_candidate_does_not_recover_the_part_that_it_can_read(unreadable: Path) -> None:
+def test_candidate_fails_instead_of_recovering_a_partly_readable_ledger(unreadable: Path) -> None:
     report = stage(unreadable, plan(1), silent)
     assert report.outcome is Outcome.FAILED
     assert "spec.pods.runAsUser" in report.error
-    assert str(NODE) in report.error
+    assert str(NODE_UID) in report.error
     assert not (unreadable / "gen-1").exists()
 
 
-def test_a_scrubber_reports_no_damage(unreadable: Path) -> None:
+def test_scrubber_raises_an_ownership_error_instead_of_reporting_damage(unreadable: Path) -> None:
     with pytest.raises(OwnedByAnotherUser):
         scrub(unreadable, unreadable, ScrubOrder(generation=0, keep_snapshots=1), silent)
 
 
-def test_people_are_told_why_a_volume_that_was_found_could_not_be_read(unreadable: Path) -> None:
+def test_scan_writes_the_ownership_error_to_its_termination_message(unreadable: Path) -> None:
     with pytest.raises(OwnedByAnotherUser) as refused:
         scan_volume(unreadable)
     said = unreadable / "said"
@@ -75,15 +75,15 @@ def test_people_are_told_why_a_volume_that_was_found_could_not_be_read(unreadabl
     assert str(refused.value) in said.read_text()
 
 
-def test_a_backup_is_none_of_the_part_that_can_be_read(unreadable: Path) -> None:
+def test_backup_fails_instead_of_copying_a_partly_readable_ledger(unreadable: Path) -> None:
     (unreadable / "scratch").mkdir()
     with pytest.raises(OwnedByAnotherUser):
         copy_ledger(unreadable, order("first"), store_in(unreadable / "store"), unreadable / "scratch", silent)
 
 
-def test_what_everybody_may_read_is_refused_to_nobody(volume: Path) -> None:
-    (volume / LAST).chmod(0o644)
-    os.seteuid(ANOTHER)
+def test_world_readable_files_of_another_user_are_accepted(volume: Path) -> None:
+    (volume / LAST_CHUNK).chmod(0o644)
+    os.seteuid(OTHER_UID)
     try:
         require_readable_files(volume)
     finally:
@@ -94,10 +94,10 @@ def test_what_everybody_may_read_is_refused_to_nobody(volume: Path) -> None:
 def test_unreadable_history_is_reported(volume: Path, private: str, mode: int) -> None:
     history = volume / "gen-0/history"
     history.mkdir(mode=0o755)
-    (volume / LAST).rename(history / Path(LAST).name).chmod(0o644)
-    os.chown(history, NODE, NODE)
+    (volume / LAST_CHUNK).rename(history / Path(LAST_CHUNK).name).chmod(0o644)
+    os.chown(history, NODE_UID, NODE_UID)
     (volume / "gen-0" / private).chmod(mode)
-    os.seteuid(ANOTHER)
+    os.seteuid(OTHER_UID)
     try:
         with pytest.raises(OwnedByAnotherUser, match=f"gen-0/{private} "):
             require_readable_files(volume)

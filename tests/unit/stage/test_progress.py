@@ -22,7 +22,7 @@ def free_port(host: str = "127.0.0.1") -> int:
         return int(found.getsockname()[1])
 
 
-def test_what_is_read_of_one_file_after_the_other_adds_up() -> None:
+def test_progress_accumulates_across_files() -> None:
     reading = Reading()
     reading.expect(100)
     reading.enter("ledger_1")
@@ -35,7 +35,7 @@ def test_what_is_read_of_one_file_after_the_other_adds_up() -> None:
     assert reading.to_json() == {"done": 110, "total": 110, "file": "ledger_2"}, "files may have grown"
 
 
-def test_a_survey_comes_further_within_a_file_and_ends_with_all_that_was_to_be_read(tmp_path: Path) -> None:
+def test_survey_progress_advances_within_each_file_and_reaches_the_total(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     ledger = tmp_path / "gen-0" / "ledger"
     seen = set[tuple[str, int]]()
@@ -51,7 +51,7 @@ def test_a_survey_comes_further_within_a_file_and_ends_with_all_that_was_to_be_r
     assert len(seen) > 2 * len(list(ledger.iterdir())), "more than the beginning and the end of each file"
 
 
-async def test_whoever_asks_is_told_how_far_the_reading_has_come_as_long_as_it_lasts() -> None:
+async def test_progress_is_served_until_reading_ends() -> None:
     reading, port = Reading(total=100), free_port()
     reading.enter("ledger_1")
     with serve_progress(reading, f"127.0.0.1:{port}"):
@@ -61,19 +61,19 @@ async def test_whoever_asks_is_told_how_far_the_reading_has_come_as_long_as_it_l
     assert await ask("127.0.0.1", port) is None
 
 
-async def test_it_is_told_on_every_address_where_none_is_given() -> None:
+async def test_progress_is_served_when_the_address_has_no_host() -> None:
     port = free_port()
     with serve_progress(Reading(total=1), f":{port}"):
         assert await ask("127.0.0.1", port) == ReadProgress(0, 1)
 
 
 @pytest.mark.parametrize("address", ["192.0.2.1:80", "127.0.0.1:x", "nothing"])
-def test_where_it_cannot_be_told_reading_goes_on(address: str) -> None:
+def test_unusable_progress_address_raises_no_error(address: str) -> None:
     with serve_progress(Reading(), address):
         pass
 
 
-async def test_one_that_connects_and_says_nothing_does_not_keep_others_waiting_for_long() -> None:
+async def test_idle_connection_does_not_block_other_progress_requests() -> None:
     port = free_port()
     with serve_progress(Reading(total=1), f"127.0.0.1:{port}"), socket.create_connection(("127.0.0.1", port)):
         assert await ask("127.0.0.1", port) == ReadProgress(0, 1)
@@ -93,7 +93,7 @@ async def test_one_that_connects_and_says_nothing_does_not_keep_others_waiting_f
         b"x" * 10_000,
     ],
 )
-async def test_what_cannot_be_understood_says_nothing(said: bytes) -> None:
+async def test_malformed_progress_response_is_ignored(said: bytes) -> None:
     async def answer(_reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(said)
         writer.close()
@@ -102,7 +102,7 @@ async def test_what_cannot_be_understood_says_nothing(said: bytes) -> None:
         assert await ask("127.0.0.1", server.sockets[0].getsockname()[1]) is None
 
 
-async def test_one_that_never_answers_is_not_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_progress_request_to_an_unresponsive_server_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stage_poller, "ASK_SECONDS", 0.01)
     with socket.create_server(("127.0.0.1", 0)) as deaf:
         assert await ask("127.0.0.1", deaf.getsockname()[1]) is None

@@ -1,4 +1,4 @@
-"""What recoveries in a row leave on a volume: the ledger once, and for each what came after the last snapshot."""
+"""After repeated recoveries, a volume holds the ledger once, plus the entries after the last snapshot for each."""
 
 from __future__ import annotations
 
@@ -15,22 +15,22 @@ from ccf_operator.stage.staging import stage
 from unit.stage.volumes import LEDGERS, plan, silent, with_snapshots
 
 RECOVERIES = 5
-NOTES = 16 << 10
-"""Bytes of manifest, survey and the like in a generation, and of what was verified."""
+METADATA_BYTES = 16 << 10
+"""Bytes allowed for a generation's manifest, survey and similar files, and for the verification checkpoint."""
 TAIL = "ledger_168"
-"""What follows the newest snapshot."""
+"""The ledger file after the newest snapshot."""
 
 SERVICE = survey([LEDGERS / "damaged" / "intact" / "ledger"]).service_key
 
 
-def used(volume: Path) -> int:
-    """Bytes on a volume: a file that has several names is there once."""
+def used_bytes(volume: Path) -> int:
+    """Return the total size of the files on a volume, counting hard links once."""
     files = (path.lstat() for path in volume.rglob("*") if path.is_file() and not path.is_symlink())
     return sum({stat.st_ino: stat.st_size for stat in files}.values())
 
 
 def join(volume: Path, generation: int) -> None:
-    """A node joins that was part of the service before: the primary sends it what follows the snapshot."""
+    """Stage a joiner on a volume of the previous service. The primary sends it the entries after the snapshot."""
     history = {"leastSnapshot": 1, "lineage": [generation - 1], "service": SERVICE, "joins": SERVICE}
     report = stage(volume, plan(generation, "Join", history=history), silent)
     assert report.snapshot == 167
@@ -38,27 +38,27 @@ def join(volume: Path, generation: int) -> None:
 
 
 def recover(volume: Path, generation: int) -> None:
-    """The volume's ledger is the one that is chosen."""
+    """Stage a candidate on a volume that wins every recovery."""
     report = stage(volume, plan(generation, lineage=range(generation), history={"leastSnapshot": 1}), silent)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 167)
 
 
 @pytest.mark.parametrize("next_node", [join, recover])
-def test_a_recovery_takes_room_only_for_what_follows_the_last_snapshot(
+def test_recovery_uses_disk_space_only_for_entries_after_the_last_snapshot(
     tmp_path: Path, next_node: Callable[[Path, int], None]
 ) -> None:
     follows = (with_snapshots(tmp_path) / "ledger" / TAIL).stat().st_size
-    before = used(tmp_path)
+    before = used_bytes(tmp_path)
     for generation in range(1, RECOVERIES + 1):
         next_node(tmp_path, generation)
-    assert used(tmp_path) - before <= RECOVERIES * (follows + NOTES)
+    assert used_bytes(tmp_path) - before <= RECOVERIES * (follows + METADATA_BYTES)
 
 
-def test_of_a_volume_that_keeps_lineages_alone_nothing_of_that_is_left(tmp_path: Path) -> None:
-    before = used(with_snapshots(tmp_path))
+def test_removing_superseded_generations_frees_the_space_used_by_recoveries(tmp_path: Path) -> None:
+    before = used_bytes(with_snapshots(tmp_path))
     for generation in range(1, RECOVERIES + 1):
         join(tmp_path, generation)
     superseded = range(RECOVERIES)
     found = scrub(tmp_path, tmp_path, ScrubOrder(RECOVERIES, keep_snapshots=1, whole=True, remove=superseded), silent)
     assert found.removed == tuple(superseded)
-    assert used(tmp_path) <= before + (RECOVERIES + 1) * NOTES
+    assert used_bytes(tmp_path) <= before + (RECOVERIES + 1) * METADATA_BYTES

@@ -21,7 +21,7 @@ def annotation_of(volume: Path) -> VolumeAnnotation:
     return found
 
 
-def test_a_node_s_ledger_tells_whose_it_is_and_nothing_is_changed(tmp_path: Path) -> None:
+def test_scan_identifies_the_network_and_service_without_changing_the_volume(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     before = fingerprints(tmp_path)
     found = annotation_of(tmp_path)
@@ -33,14 +33,14 @@ def test_a_node_s_ledger_tells_whose_it_is_and_nothing_is_changed(tmp_path: Path
 
 
 @pytest.mark.parametrize("node", ["lagging/n2", "divergent/n0", "divergent/n1"])
-def test_a_ledger_that_another_hand_put_there_needs_no_manifest(tmp_path: Path, node: str) -> None:
+def test_manually_copied_ledger_needs_no_manifest(tmp_path: Path, node: str) -> None:
     shutil.copytree(LEDGERS / node / "ledger", tmp_path / "gen-0" / "ledger")
     found = annotation_of(tmp_path)
     assert found.network_uid is None
     assert found.service_key == key_fingerprint((LEDGERS / Path(node).parent / "previous_service_cert.pem").read_text())
 
 
-def test_later_generations_that_came_to_nothing_are_passed_over(tmp_path: Path) -> None:
+def test_later_generations_without_a_ledger_are_skipped(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     for number in (1, 3):
         (tmp_path / f"gen-{number}" / "ledger").mkdir(parents=True)
@@ -51,7 +51,7 @@ def test_later_generations_that_came_to_nothing_are_passed_over(tmp_path: Path) 
     assert len(scan_volume(tmp_path).problems) == 3
 
 
-def test_a_winner_s_generation_counts_with_its_ancestors(tmp_path: Path) -> None:
+def test_lineage_of_a_winner_generation_includes_its_ancestors(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     tail = tmp_path / "gen-2" / "ledger"
     tail.mkdir(parents=True)
@@ -60,7 +60,7 @@ def test_a_winner_s_generation_counts_with_its_ancestors(tmp_path: Path) -> None
     assert annotation_of(tmp_path).lineage == [0, 2]
 
 
-def test_a_volume_without_a_ledger_shows_nothing(tmp_path: Path, wording) -> None:
+def test_volume_without_a_ledger_gets_no_annotation(tmp_path: Path, wording) -> None:
     report = scan_volume(tmp_path)
     [problem] = report.problems
     assert report == ScanReport(problems=(problem,))
@@ -69,7 +69,7 @@ def test_a_volume_without_a_ledger_shows_nothing(tmp_path: Path, wording) -> Non
     assert scan_volume(tmp_path).annotation is None
 
 
-def test_a_generation_whose_node_never_ran_is_not_the_end_of_the_ledger(tmp_path: Path) -> None:
+def test_generation_whose_node_never_ran_is_not_in_the_lineage(tmp_path: Path) -> None:
     with_snapshots(tmp_path)
     history = {"leastSnapshot": 1, "lineage": [0], "service": survey([tmp_path / "gen-0" / "ledger"]).service_key}
     assert stage(tmp_path, plan(1, "Join", history=history), silent).snapshot == 167

@@ -1,4 +1,4 @@
-"""Scrubbing a volume, as it is mounted for it: read-only, but for what may be changed."""
+"""The scrubber verifies a volume, which is mounted read-only except for the paths that it may change."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def volume(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_whole_ledger_is_verified_up_to_its_last_committed_file(volume: Path) -> None:
+def test_intact_ledger_is_verified_up_to_its_last_committed_file(volume: Path) -> None:
     before = fingerprints(volume / "gen-0")
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     assert (found.up_to, found.damage, found.snapshots, found.newest_snapshot) == (TxID(2, 167), None, 2, 42)
@@ -45,15 +45,15 @@ def test_a_whole_ledger_is_verified_up_to_its_last_committed_file(volume: Path) 
     assert fingerprints(volume / "gen-0") == before
 
 
-def test_snapshots_are_told_whether_they_are_proven_or_not(volume: Path) -> None:
-    """The evidence of the newest is in what is not committed yet."""
+def test_report_lists_proven_and_unproven_snapshots(volume: Path) -> None:
+    """The evidence for the newest snapshot is in an uncommitted file."""
     (volume / "gen-0" / "snapshots" / "snapshot_115_120.committed").write_bytes(b"damaged")
     found = parse_report(dump_report(scrub(volume, volume, ScrubOrder(0, keep_snapshots=3), silent)))
     assert found is not None
     assert (found.proven_snapshots, found.unproven_snapshots) == ((42,), (167, 115))
 
 
-def test_a_recovery_verifies_only_what_came_after(volume: Path) -> None:
+def test_recovery_after_a_scrub_verifies_only_the_newest_files(volume: Path) -> None:
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     assert surveyed(volume, plan(1)) == ["ledger_116-167.committed", "ledger_168"]
 
@@ -66,7 +66,7 @@ def test_a_recovery_verifies_only_what_came_after(volume: Path) -> None:
         pytest.param(SAMPLE, True, True, id="between samples, and all is read"),
     ],
 )
-def test_what_rots_after_it_was_verified_is_found_at_the_latest_by_reading_it_all_again(
+def test_corruption_after_verification_is_detected_by_a_sample_or_a_full_read(
     volume: Path, offset: int, whole: bool, is_found: bool
 ) -> None:
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
@@ -77,8 +77,8 @@ def test_what_rots_after_it_was_verified_is_found_at_the_latest_by_reading_it_al
     assert (found.damage is not None) is is_found
 
 
-def test_old_snapshots_go_and_the_newest_that_is_proven_stays(volume: Path) -> None:
-    """The evidence of the newest is in what is not committed yet."""
+def test_pruning_removes_old_snapshots_and_keeps_the_newest_proven_snapshot(volume: Path) -> None:
+    """The evidence for the newest snapshot is in an uncommitted file."""
     snapshots = volume / "gen-0" / "snapshots"
     (snapshots / "snapshot_13_20.committed").write_bytes(b"")
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=1), silent)
@@ -86,8 +86,8 @@ def test_old_snapshots_go_and_the_newest_that_is_proven_stays(volume: Path) -> N
     assert found.snapshots == 2
 
 
-def test_old_snapshots_of_the_generations_before_go_too(tmp_path: Path) -> None:
-    """The node has started from the last of them, which is the same file."""
+def test_old_snapshots_of_earlier_generations_are_pruned(tmp_path: Path) -> None:
+    """The node started from the newest of these snapshots, so both generations share that file."""
     with_snapshots(tmp_path)
     old, new = (tmp_path / f"gen-{number}" / "snapshots" for number in (0, 1))
     (old / "snapshot_13_20.committed").write_bytes(b"")
@@ -102,8 +102,8 @@ def test_old_snapshots_of_the_generations_before_go_too(tmp_path: Path) -> None:
     assert names(old) == names(new) == {"snapshot_167_174.committed"}
 
 
-def test_what_the_node_did_not_finish_goes_once_a_later_one_is_proven(volume: Path) -> None:
-    """The state after entry 35 was overtaken by the one after 42, which was taken after its evidence at 41."""
+def test_unfinished_snapshot_is_removed_once_a_later_snapshot_is_proven(volume: Path) -> None:
+    """The snapshot at 35 has its evidence at 41, so the snapshot at 42 supersedes it."""
     snapshots = volume / "gen-0" / "snapshots"
     for name in ("snapshot_35_41", ".snapshot_34_40.committed.part", "snapshot_36_43", "snapshot_170_176"):
         (snapshots / name).write_bytes(b"x")
@@ -114,7 +114,7 @@ def test_what_the_node_did_not_finish_goes_once_a_later_one_is_proven(volume: Pa
     }
 
 
-def test_what_is_not_mounted_to_be_written_stays(volume: Path, tmp_path: Path) -> None:
+def test_files_outside_the_writable_mount_are_unchanged(volume: Path, tmp_path: Path) -> None:
     before = fingerprints(volume / "gen-0")
     (tmp_path / "writable").mkdir()
     scrub(volume, tmp_path / "writable", ScrubOrder(0, keep_snapshots=1), silent)
@@ -131,7 +131,7 @@ def test_generations_that_are_not_needed_are_emptied_and_stay_claimed(tmp_path: 
 
 
 @pytest.mark.parametrize("removals", [0, 1], ids=["before the first directory", "after it"])
-def test_what_a_scrubber_has_removed_before_it_was_killed_is_told_by_the_next(tmp_path: Path, removals: int) -> None:
+def test_next_scrubber_reports_the_removals_of_a_killed_scrubber(tmp_path: Path, removals: int) -> None:
     for number in (0, 1, 2):
         put_ledger(tmp_path, number, "damaged/intact")
     left, remove = iter(range(removals)), shutil.rmtree
@@ -153,7 +153,9 @@ def test_what_a_scrubber_has_removed_before_it_was_killed_is_told_by_the_next(tm
     [(True, "nothing", (0,)), (False, "nothing", ()), (True, "ledger_1-*", ()), (True, "ledger_*", ())],
     ids=["the newer one is complete", "not all of it was read", "it lacks its beginning", "it is empty"],
 )
-def test_the_last_complete_copy_stays(tmp_path: Path, whole: bool, lost: str, removed: tuple[int, ...]) -> None:
+def test_last_complete_copy_of_the_ledger_is_not_removed(
+    tmp_path: Path, whole: bool, lost: str, removed: tuple[int, ...]
+) -> None:
     old, new = (put_ledger(tmp_path, number, "damaged/intact") / "ledger" for number in (0, 1))
     for path in new.glob(lost):
         path.unlink()
@@ -161,7 +163,7 @@ def test_the_last_complete_copy_stays(tmp_path: Path, whole: bool, lost: str, re
     assert (found.removed, old.exists()) == (removed, not removed)
 
 
-def test_nothing_is_removed_beside_a_damaged_ledger(tmp_path: Path) -> None:
+def test_no_generation_is_removed_when_the_current_ledger_is_damaged(tmp_path: Path) -> None:
     for damage, facts in {
         "committed-chunk-bits-flipped": ["ledger_116-167.committed", "2.115"],
         "the last file": ["116", "167"],
@@ -180,7 +182,7 @@ def test_nothing_is_removed_beside_a_damaged_ledger(tmp_path: Path) -> None:
         assert fingerprints(volume / "gen-0") == before
 
 
-def test_the_command_says_what_it_has_found(volume: Path) -> None:
+def test_scrub_command_writes_its_report_to_the_termination_log(volume: Path) -> None:
     log = volume / "termination-log"
     arguments = ["--volume", str(volume), "--writable", str(volume), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(log)]) == 0
@@ -189,7 +191,7 @@ def test_the_command_says_what_it_has_found(volume: Path) -> None:
     assert found.up_to == TxID(2, 167)
 
 
-def test_a_volume_that_cannot_be_read_is_no_damaged_one(tmp_path: Path) -> None:
+def test_scrub_command_fails_instead_of_reporting_damage_when_the_generation_is_missing(tmp_path: Path) -> None:
     log = tmp_path / "termination-log"
     arguments = ["--volume", str(tmp_path), "--writable", str(tmp_path), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(log)]) == 1
@@ -204,13 +206,13 @@ def test_a_snapshot_that_cannot_be_read_is_not_proven(volume: Path) -> None:
     assert stage(volume, plan(1, history={"leastSnapshot": 1}), silent).exit_code is ExitCode.STAGED
 
 
-def test_a_disk_that_fails_is_told_by_the_exit_code(volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_scrub_command_reports_an_io_error_in_its_exit_code(volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: Path("/proc/self/mem").read_bytes())
     arguments = ["--volume", str(volume), "--writable", str(volume), "--generation", "0", "--keep-snapshots", "1"]
     assert main(["scrub", *arguments, "--termination-log", str(volume / "log")]) == ExitCode.DISK_ERROR
 
 
-def run(volume: Path, generation: int, *arguments: str) -> ScrubReport:
+def run_scrub_command(volume: Path, generation: int, *arguments: str) -> ScrubReport:
     log, where = volume / "termination-log", ["--volume", str(volume), "--writable", str(volume)]
     assert main(["scrub", *where, "--generation", str(generation), "--termination-log", str(log), *arguments]) == 0
     found = parse_report(log.read_text())
@@ -223,13 +225,13 @@ def run(volume: Path, generation: int, *arguments: str) -> ScrubReport:
     [((), (0,)), (("ledger_116-*", "ledger_168*"), ())],
     ids=["it ends where it did", "it has lost its newest files"],
 )
-def test_a_copy_that_ends_earlier_than_it_did_is_not_complete(
+def test_old_generation_is_kept_when_the_current_ledger_has_lost_its_newest_files(
     tmp_path: Path, lost: tuple[str, ...], removed: tuple[int, ...]
 ) -> None:
     old, new = (put_ledger(tmp_path, number, "damaged/intact") / "ledger" for number in (0, 1))
     for path in [path for pattern in lost for path in new.glob(pattern)]:
         path.unlink()
-    found = run(tmp_path, 1, "--keep-snapshots", "1", "--whole", "--remove", "0", "--at-least", "2.167")
+    found = run_scrub_command(tmp_path, 1, "--keep-snapshots", "1", "--whole", "--remove", "0", "--at-least", "2.167")
     assert (found.damage, found.removed, old.exists()) == (None, removed, not removed)
 
 
@@ -241,10 +243,13 @@ def test_a_copy_that_ends_earlier_than_it_did_is_not_complete(
         pytest.param(1, "ledger_116-*", {900, 42, 30, 13}, id="all stay beside a damaged ledger"),
     ],
 )
-def test_snapshots_before_the_lineage_are_pruned_and_no_file_of_a_ledger(
+def test_pruning_a_generation_before_the_lineage_removes_only_snapshots(
     tmp_path: Path, keep: int, lost: str, left: set[int]
 ) -> None:
-    """The node has started from the one at 42; that at 900 is of a lost branch, and displaces none of the node's."""
+    """The node started from the snapshot at 42.
+
+    The snapshot at 900 belongs to a lost branch and displaces none of the node's snapshots.
+    """
     with_snapshots(tmp_path).rename(tmp_path / "gen-2")
     needed, old = (put_ledger(tmp_path, number, "damaged/intact") for number in (0, 1))
     for generation in (needed, old):
@@ -256,7 +261,7 @@ def test_snapshots_before_the_lineage_are_pruned_and_no_file_of_a_ledger(
         path.unlink()
     untouched = (needed, old / "ledger", own)
     before = [fingerprints(it) for it in untouched]
-    found = run(tmp_path, 2, "--keep-snapshots", str(keep), "--whole", "--prune", "1")
+    found = run_scrub_command(tmp_path, 2, "--keep-snapshots", str(keep), "--whole", "--prune", "1")
     assert {int(name.split("_")[1]) for name in names(old / "snapshots")} == left
     assert [fingerprints(it) for it in untouched] == before
     assert (found.removed, found.generations_with_snapshots) == ((), (0, 1))

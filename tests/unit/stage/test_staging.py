@@ -43,7 +43,7 @@ def test_the_manifest_keeps_the_whole_plan(tmp_path: Path) -> None:
     assert manifest == asked.recorded
 
 
-def test_everything_is_for_the_owner_alone(tmp_path: Path) -> None:
+def test_staged_files_are_accessible_only_to_their_owner(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     stage(tmp_path, plan(1), silent)
     new = tmp_path / "gen-1"
@@ -52,7 +52,7 @@ def test_everything_is_for_the_owner_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("fixture", TAILS)
-def test_a_candidate_gets_the_tail_and_the_old_generation_stays_as_it_was(tmp_path: Path, fixture: str) -> None:
+def test_candidate_gets_a_copy_of_the_tail_and_the_old_generation_is_unchanged(tmp_path: Path, fixture: str) -> None:
     old = put_ledger(tmp_path, 0, fixture)
     (old / "ledger" / "ledger_9.ignored").write_bytes(b"set aside")
     before = fingerprints(old)
@@ -66,10 +66,10 @@ def test_a_candidate_gets_the_tail_and_the_old_generation_stays_as_it_was(tmp_pa
     assert report.survey == report_survey(survey([old / "ledger"]))
 
 
-def test_a_candidate_without_room_is_refused_with_how_much_it_lacks(
+def test_candidate_without_enough_disk_space_reports_the_missing_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Before it claims anything: on a full disk not even that can be written."""
+    """The check runs before the generation is claimed, because a full disk cannot store even the claim."""
     tail = put_ledger(tmp_path, 0, "damaged/intact") / "ledger" / "ledger_168"
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 30, free=1000))
     report = stage(tmp_path, plan(1), silent)
@@ -87,7 +87,7 @@ def test_a_candidate_without_room_is_refused_with_how_much_it_lacks(
         pytest.param({"leastSnapshot": 1, "lineage": [0]}, True, id="it has all before a snapshot"),
     ],
 )
-def test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger(
+def test_joiner_needs_disk_space_for_the_missing_part_of_the_ledger(
     tmp_path: Path, history: dict[str, Any] | None, spared: bool
 ) -> None:
     ledger = with_snapshots(tmp_path) / "ledger"
@@ -107,7 +107,7 @@ def test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger(
     assert staged(2, needed) == (Outcome.STAGED, None, DiskSpaceReport(needed, held))
 
 
-def test_a_candidate_tells_the_room_and_the_size_of_its_ledger(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_candidate_reports_its_free_space_and_ledger_size(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ledger = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=1 << 30, free=10**8))
     told = parse_report(termination_message(stage(tmp_path, plan(1), silent)))
@@ -115,14 +115,14 @@ def test_a_candidate_tells_the_room_and_the_size_of_its_ledger(tmp_path: Path, m
     assert told.room == DiskSpaceReport(10**8, sum(path.stat().st_size for path in ledger.iterdir()))
 
 
-def test_a_volume_that_does_not_tell_its_room_is_not_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_volume_without_usage_statistics_is_accepted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(total=0, free=0))
     assert stage(tmp_path, plan(1), silent).outcome is Outcome.STAGED
     assert stage(tmp_path, plan(2, "Join", leastLedgerBytes=10**9), silent).outcome is Outcome.STAGED
 
 
-def test_the_full_report_stays_in_the_generation(tmp_path: Path) -> None:
+def test_full_report_is_stored_in_the_generation(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/tail-truncated")
     report = stage(tmp_path, plan(1), silent)
     assert json.loads((tmp_path / "gen-1" / "survey.json").read_text()) == report.to_json()
@@ -130,14 +130,14 @@ def test_the_full_report_stays_in_the_generation(tmp_path: Path) -> None:
     assert report.survey.last_signed == TxID(2, 167)
 
 
-def test_what_staging_made_is_as_good_as_what_it_was_made_from(tmp_path: Path) -> None:
+def test_staged_generation_does_not_change_the_survey_result(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "lagging/n0")
     stage(tmp_path, plan(1), silent)
     ledgers = [tmp_path / f"gen-{n}" / "ledger" for n in (0, 1)]
     assert survey(ledgers) == survey(ledgers[:1])
 
 
-def test_marks_of_an_unfinished_recovery_are_dropped(tmp_path: Path) -> None:
+def test_recovery_suffix_is_removed_from_copied_files(tmp_path: Path) -> None:
     old = put_ledger(tmp_path, 0, "damaged/intact")
     (old / "ledger" / "ledger_116-167.committed").rename(old / "ledger" / "ledger_116-167.committed.recovery")
     (old / "ledger" / "ledger_168").rename(old / "ledger" / "ledger_168.recovery")
@@ -148,7 +148,7 @@ def test_marks_of_an_unfinished_recovery_are_dropped(tmp_path: Path) -> None:
     assert (report.survey.last_signed, report.survey.sound) == (TxID(2, 183), True)
 
 
-def test_only_the_newest_of_several_generations_gives_its_tail(tmp_path: Path) -> None:
+def test_tail_is_copied_only_from_the_newest_generation_of_the_lineage(tmp_path: Path) -> None:
     first = put_ledger(tmp_path, 0, "damaged/intact")
     winner = put_ledger(tmp_path, 2, "damaged/intact")
     for committed in (winner / "ledger").glob("*.committed"):
@@ -164,7 +164,7 @@ def test_only_the_newest_of_several_generations_gives_its_tail(tmp_path: Path) -
     assert {path.name: fingerprints(path) for path in (first, winner, loser)} == before
 
 
-def test_a_leftover_is_not_copied(tmp_path: Path, wording) -> None:
+def test_stale_uncommitted_file_is_reported_and_not_copied(tmp_path: Path, wording) -> None:
     old = put_ledger(tmp_path, 0, "damaged/intact")
     (old / "ledger" / "ledger_43").write_bytes(bytes(8))
     report = stage(tmp_path, plan(1), silent)
@@ -174,8 +174,8 @@ def test_a_leftover_is_not_copied(tmp_path: Path, wording) -> None:
     assert report.survey.problems[0] == wording
 
 
-def test_a_generation_that_this_very_node_has_claimed_is_refused_and_left_alone(tmp_path: Path, wording) -> None:
-    """The kubelet has started its pod anew."""
+def test_generation_already_claimed_by_the_same_node_is_refused_and_unchanged(tmp_path: Path, wording) -> None:
+    """This happens when the kubelet restarts the pod."""
     put_ledger(tmp_path, 0, "damaged/intact")
     stage(tmp_path, plan(1, plannedAt="2026-01-01T00:00:00Z"), silent)
     before = fingerprints(tmp_path)
@@ -214,13 +214,13 @@ def test_a_plan_that_is_older_than_the_volume_is_refused(
     assert fingerprints(tmp_path) == before
 
 
-def test_generations_that_were_left_out_are_no_sign_of_anything(tmp_path: Path) -> None:
+def test_skipped_generation_numbers_and_empty_directories_do_not_make_a_plan_outdated(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     (tmp_path / "gen-200").mkdir()
     assert stage(tmp_path, plan(101), silent).outcome is Outcome.STAGED
 
 
-def test_of_many_later_claims_the_newest_are_named(tmp_path: Path) -> None:
+def test_report_lists_only_the_newest_eight_later_claims(tmp_path: Path) -> None:
     for number in range(1, 13):
         put_ledger(tmp_path, number, "damaged/intact")
     report = stage(tmp_path, plan(0, "Start"), silent)
@@ -235,7 +235,7 @@ def test_a_generation_with_content_and_no_manifest_is_refused(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("kind", ["file", "link"])
-def test_a_generation_that_is_no_directory_is_refused(tmp_path: Path, kind: str) -> None:
+def test_generation_that_is_not_a_directory_is_refused(tmp_path: Path, kind: str) -> None:
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
     if kind == "file":
@@ -246,14 +246,14 @@ def test_a_generation_that_is_no_directory_is_refused(tmp_path: Path, kind: str)
     assert not any(elsewhere.iterdir())
 
 
-def test_a_generation_of_the_lineage_that_is_gone(tmp_path: Path) -> None:
+def test_missing_generation_of_the_lineage_is_reported(tmp_path: Path) -> None:
     put_ledger(tmp_path, 1, "damaged/intact")
     report = stage(tmp_path, plan(2, lineage=[0, 1]), silent)
     assert report.outcome is Outcome.MISSING
     assert "gen-0/ledger" in str(report.error)
 
 
-def test_a_wiped_ledger_is_empty(tmp_path: Path) -> None:
+def test_wiped_ledger_is_reported_as_empty(tmp_path: Path) -> None:
     old = put_ledger(tmp_path, 0, "damaged/intact")
     shutil.rmtree(old / "ledger")
     (old / "ledger" / "lost+found").mkdir(parents=True)
@@ -261,7 +261,7 @@ def test_a_wiped_ledger_is_empty(tmp_path: Path) -> None:
     assert (report.outcome, report.survey) == (Outcome.EMPTY, None)
 
 
-def test_a_volume_of_another_network_is_named(tmp_path: Path, wording) -> None:
+def test_volume_of_another_network_is_reported_as_a_problem(tmp_path: Path, wording) -> None:
     put_ledger(tmp_path, 0, "damaged/intact", uid="another")
     report = stage(tmp_path, plan(1), silent)
     assert report.survey is not None
@@ -271,7 +271,7 @@ def test_a_volume_of_another_network_is_named(tmp_path: Path, wording) -> None:
     assert problem == wording
 
 
-def test_a_volume_that_cannot_be_written(tmp_path: Path) -> None:
+def test_staging_fails_when_the_volume_directory_is_missing(tmp_path: Path) -> None:
     report = stage(tmp_path / "absent", plan(0, "Start"), silent)
     assert report.outcome is Outcome.FAILED
     assert "FileNotFoundError" in str(report.error)
@@ -282,7 +282,7 @@ class Killed(BaseException):
 
 
 @pytest.mark.parametrize("crash", range(40))
-def test_killed_at_any_write_a_second_run_changes_nothing_it_may_not(
+def test_rerun_after_a_crash_at_any_write_preserves_old_and_claimed_generations(
     tmp_path: Path, crash: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     old = put_ledger(tmp_path, 0, "damaged/intact")
@@ -321,7 +321,7 @@ def test_killed_at_any_write_a_second_run_changes_nothing_it_may_not(
         assert report.outcome is Outcome.STAGED
 
 
-def test_the_claim_is_durable_before_anything_else_is_made(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_claim_is_synced_before_any_other_file_is_created(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     synced: list[str] = []
     real_open, real_fsync = os.open, os.fsync

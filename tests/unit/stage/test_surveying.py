@@ -1,4 +1,4 @@
-"""What was verified on a volume before is not read again by whoever comes next."""
+"""A checkpoint on the volume lets later pods skip the files that are already verified."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ SECOND = "ledger_43-115.committed"
 """A file that is longer than its samples, and not the last committed one."""
 
 
-def size(tmp_path: Path) -> int:
+def ledger_size(tmp_path: Path) -> int:
     return sum(path.stat().st_size for path in (tmp_path / "gen-0" / "ledger").iterdir())
 
 
-def test_the_second_candidate_verifies_the_end_only_and_tells_all_it_reads_as_progress(tmp_path: Path) -> None:
+def test_second_candidate_verifies_only_the_newest_files_and_counts_all_reads_as_progress(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     first, second = Reading(), Reading()
     reports = [stage(tmp_path, plan(1), silent, first), stage(tmp_path, plan(2), silent, second)]
     assert reports[0].survey == reports[1].survey
-    assert first.done == second.done == second.total == size(tmp_path)
+    assert first.done == second.done == second.total == ledger_size(tmp_path)
     assert surveyed(tmp_path, plan(3)) == ["ledger_116-167.committed", "ledger_168"]
 
 
@@ -46,8 +46,8 @@ def test_the_second_candidate_verifies_the_end_only_and_tells_all_it_reads_as_pr
         pytest.param("ledger_116-167.committed", 1000, id="in the last committed file"),
     ],
 )
-def test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified(tmp_path: Path, name: str, offset: int) -> None:
-    """CCF would start from the snapshot after it, and the volume could win against a whole one."""
+def test_candidate_detects_a_bit_flipped_after_verification(tmp_path: Path, name: str, offset: int) -> None:
+    """Otherwise CCF would start from a snapshot after the damage, and the volume could win against an intact one."""
     ledger = with_snapshots(tmp_path) / "ledger"
     survey_and_checkpoint(tmp_path, read_lineage([ledger]), silent, Reading())
     lose_a_bit(ledger / name, offset)
@@ -58,12 +58,12 @@ def test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified(tmp_path: P
 
 
 class Killed(Exception):
-    """The process has ended here."""
+    """Simulates the process being killed."""
 
 
 @pytest.mark.parametrize("killed_at", [None, "surveying"])
-def test_whoever_follows_that_candidate_finds_it_too(tmp_path: Path, killed_at: str | None) -> None:
-    """A joiner goes by samples."""
+def test_corruption_found_by_a_candidate_is_detected_by_later_surveys(tmp_path: Path, killed_at: str | None) -> None:
+    """A joiner normally checks only samples."""
 
     def say(event: str, **_facts: object) -> None:
         if event == killed_at:
@@ -79,8 +79,8 @@ def test_whoever_follows_that_candidate_finds_it_too(tmp_path: Path, killed_at: 
     assert not survey_on_volume(tmp_path, lineage, silent, Reading()).sound
 
 
-def test_what_has_all_its_bytes_is_as_good_as_just_verified(tmp_path: Path) -> None:
-    """However old the note was; and the joiner that follows the candidate need not read it all either."""
+def test_matching_digests_renew_an_expired_checkpoint(tmp_path: Path) -> None:
+    """The checkpoint's age does not matter, and the next joiner does not need to read the whole ledger either."""
     lineage = read_lineage([put_ledger(tmp_path, 0, "damaged/intact") / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     late, joiner = time.time() + 2 * CHECKPOINT_MAX_AGE, Reading()
@@ -88,10 +88,10 @@ def test_what_has_all_its_bytes_is_as_good_as_just_verified(tmp_path: Path) -> N
     survey_all_bytes(tmp_path, lineage, lambda event, **_facts: said.append(event), Reading(), lambda: late)
     assert said == ["verified-before", "surveying", "surveying"]
     survey_on_volume(tmp_path, lineage, silent, joiner, lambda: late + 60)
-    assert joiner.done < size(tmp_path) / 2
+    assert joiner.done < ledger_size(tmp_path) / 2
 
 
-def test_a_note_without_digests_of_all_bytes_is_as_good_as_nothing(tmp_path: Path) -> None:
+def test_checkpoint_without_full_file_digests_is_ignored(tmp_path: Path) -> None:
     lineage = read_lineage([put_ledger(tmp_path, 0, "damaged/intact") / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     kept = tmp_path / VERIFIED / "ledger.json"
@@ -103,18 +103,18 @@ def test_a_note_without_digests_of_all_bytes_is_as_good_as_nothing(tmp_path: Pat
 
 
 @pytest.mark.parametrize("wrong", [b"", b"{}", b"x" * 1000], ids=["empty", "no digest", "garbage"])
-def test_what_does_not_read_is_as_good_as_nothing(tmp_path: Path, wrong: bytes) -> None:
+def test_malformed_checkpoint_is_ignored(tmp_path: Path, wrong: bytes) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
     (tmp_path / VERIFIED / "ledger.json").write_bytes(wrong)
     reading = Reading()
     assert survey_on_volume(tmp_path, lineage, silent, reading) == survey_lineage(lineage)
-    assert reading.done == size(tmp_path)
+    assert reading.done == ledger_size(tmp_path)
 
 
-def test_what_seems_damaged_from_a_checkpoint_on_is_read_whole(tmp_path: Path) -> None:
-    """It may be the checkpoint that is wrong: nothing vouches for it."""
+def test_whole_ledger_is_read_when_verification_from_a_checkpoint_fails(tmp_path: Path) -> None:
+    """The checkpoint is not authenticated, so it can be wrong while the ledger is intact."""
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
@@ -134,8 +134,8 @@ def test_a_file_that_was_replaced_is_read_again(tmp_path: Path) -> None:
     assert not survey_on_volume(tmp_path, lineage, silent, Reading()).sound
 
 
-def test_what_was_verified_long_ago_is_read_again(tmp_path: Path) -> None:
-    """A disk may have lost bits since, of which a node that starts from a snapshot would notice nothing."""
+def test_whole_ledger_is_read_when_the_checkpoint_has_expired(tmp_path: Path) -> None:
+    """The disk may have corrupted data since then. A node that starts from a snapshot would not notice."""
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
@@ -143,10 +143,10 @@ def test_what_was_verified_long_ago_is_read_again(tmp_path: Path) -> None:
     now = time.time()
     survey_on_volume(tmp_path, lineage, silent, soon, lambda: now + CHECKPOINT_MAX_AGE / 2)
     survey_on_volume(tmp_path, lineage, silent, late, lambda: now + CHECKPOINT_MAX_AGE)
-    assert soon.done < late.done == size(tmp_path)
+    assert soon.done < late.done == ledger_size(tmp_path)
 
 
-def test_going_on_from_a_checkpoint_makes_the_first_files_no_younger(tmp_path: Path) -> None:
+def test_resuming_from_a_checkpoint_keeps_its_verification_time(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
@@ -155,7 +155,7 @@ def test_going_on_from_a_checkpoint_makes_the_first_files_no_younger(tmp_path: P
     assert read_verified(tmp_path).read_at == first > 0
 
 
-def test_a_volume_that_cannot_be_written_is_surveyed_all_the_same(tmp_path: Path) -> None:
+def test_survey_succeeds_when_the_checkpoint_cannot_be_written(tmp_path: Path) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     (tmp_path / VERIFIED).write_text("in the way")
     lineage = read_lineage([tmp_path / "gen-0" / "ledger"])

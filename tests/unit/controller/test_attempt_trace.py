@@ -28,7 +28,7 @@ def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[Collector]:
         yield found
 
 
-def test_a_recovery_is_a_trace_with_a_span_for_each_part(collector: Collector) -> None:
+def test_recovery_is_traced_with_one_span_for_each_step(collector: Collector) -> None:
     timeline = Timeline(proven_at=START, fenced_at=START + timedelta(seconds=2))
     ended = START + timedelta(seconds=7)
     past = AttemptSummary(number=3, result=AttemptResult.ABANDONED, timeline=timeline, ended_at=ended)
@@ -48,7 +48,7 @@ def test_a_recovery_is_a_trace_with_a_span_for_each_part(collector: Collector) -
     }
 
 
-async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Collector) -> None:
+async def test_log_line_of_a_failed_reconcile_has_its_trace_id(collector: Collector) -> None:
     provider = tracing.configure(collector.address)
     failed: asyncio.Queue[str | None] = asyncio.Queue()
 
@@ -66,7 +66,7 @@ async def test_the_line_about_a_pass_that_failed_names_its_trace(collector: Coll
 
 
 @pytest.mark.component
-def test_nothing_of_opentelemetry_is_imported_while_it_is_off() -> None:
+def test_opentelemetry_is_not_imported_when_tracing_is_disabled() -> None:
     script = (
         "import sys, ccf_operator.controller.application\n"
         "from ccf_operator.runtime import tracing\n"

@@ -1,4 +1,4 @@
-"""Backups and their pods, as the API server has them: what is left to do is done, whoever began it."""
+"""The backup controller finishes the work that it finds in the API server, even if another operator started it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ DONE = {"conditions": [{"type": "Complete", "status": "True", "reason": "Copied"
 
 @pytest.fixture
 def server() -> ApiServer:
-    """With a pod that has copied for the backup with the UID `made`."""
+    """An API server with the copier pod of the backup whose UID is `made`."""
     api = ApiServer()
     marks = {
         "labels": {labels.MANAGED_BY: labels.FIELD_MANAGER, labels.BACKUP_UID: "made"},
@@ -42,25 +42,24 @@ def backup(uid: str, status: dict[str, Any]) -> Raw:
     return {"metadata": {"name": "first", "namespace": "default", "uid": uid}, "spec": spec, "status": status}
 
 
-async def seen_to(backups: Backups) -> None:
-    """Until nothing is left to do."""
+async def wait_until_idle(backups: Backups) -> None:
     async with asyncio.timeout(10):
         while backups._tasks:  # noqa: ASYNC110 - a worker does not report that it has finished
             await asyncio.sleep(0)
 
 
 @pytest.mark.parametrize("uid", [None, "made", "of another that took its name"])
-async def test_a_pod_is_removed_that_an_operator_before_has_left(server: ApiServer, uid: str | None) -> None:
-    """The backup was finished, or deleted, while nobody looked."""
+async def test_backup_pod_left_by_a_previous_operator_is_deleted(server: ApiServer, uid: str | None) -> None:
+    """The backup finished or was deleted while no operator was running."""
     if uid is not None:
         server.replace(BACKUP, backup(uid, DONE))
     backups = Backups(Gateway(server), "operator:1", lambda: START)
     backups.on_pod(server.objects[POD])
-    await seen_to(backups)
+    await wait_until_idle(backups)
     assert POD not in server.objects
 
 
-async def test_no_status_is_written_while_the_definition_would_not_keep_it(
+async def test_status_is_not_written_while_the_crd_would_drop_fields(
     server: ApiServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ccf_operator.controller.backups.EVERY_SECONDS", 0.01)
@@ -71,13 +70,13 @@ async def test_no_status_is_written_while_the_definition_would_not_keep_it(
     )
     backups.on_backup(server.objects[BACKUP])
     async with asyncio.timeout(10):
-        while not server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server tells nobody
+        while not server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server has no watches
             await asyncio.sleep(0)
     assert problems == []
     await backups.close()
 
 
-async def test_a_schedule_has_its_backup_made_with_what_stays_of_them(server: ApiServer) -> None:
+async def test_schedule_creates_a_backup_with_its_retention_policy(server: ApiServer) -> None:
     place = f"/apis/{labels.API_VERSION}{NAMESPACE}/{labels.SCHEDULE_PLURAL}/hourly"
     spec = {
         "network": "bank",
@@ -97,10 +96,10 @@ async def test_a_schedule_has_its_backup_made_with_what_stays_of_them(server: Ap
     assert await schedules.reconcile("default", "hourly", "another") is None
 
 
-async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiServer) -> None:
+async def test_metrics_report_the_newest_verified_backup_of_a_network(server: ApiServer) -> None:
     metrics = Metrics()
     backups = Backups(Gateway(server), "operator:1", lambda: START, metrics)
-    for hours, tx_id in ((1, "2.20"), (2, "2.10")):  # The ledger decides, and not the clock.
+    for hours, tx_id in ((1, "2.20"), (2, "2.10")):  # The TxID sets the order, not the time.
         completed = (START + timedelta(hours=hours)).isoformat()
         conditions = [{"type": kind, "status": "True", "reason": "Whole"} for kind in ("Complete", "Verified")]
         status = {"conditions": conditions, "txID": tx_id, "completedAt": completed, "firstServiceKey": "first"}
@@ -122,7 +121,7 @@ async def test_the_newest_verified_backup_of_a_network_is_measured(server: ApiSe
     assert metrics.registry.get_sample_value("ccf_backup_verified_seqno", where) is None
 
 
-async def test_a_backup_is_looked_at_again_when_its_verification_is_due(server: ApiServer) -> None:
+async def test_backup_is_reconciled_again_when_its_verification_is_due(server: ApiServer) -> None:
     due = START + timedelta(days=7)
     now = due - timedelta(milliseconds=10)
     server.replace(BACKUP, backup("made", {**DONE, "completedAt": START.isoformat()}))
@@ -130,7 +129,7 @@ async def test_a_backup_is_looked_at_again_when_its_verification_is_due(server: 
     backups.on_backup(server.objects[BACKUP])
     now = due
     async with asyncio.timeout(10):
-        while "verification" not in server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server tells nobody
+        while "verification" not in server.objects[BACKUP]["status"]:  # noqa: ASYNC110 - the server has no watches
             await asyncio.sleep(0)
     assert server.objects[BACKUP]["status"]["verification"]["attempts"] == 1
     await backups.close()

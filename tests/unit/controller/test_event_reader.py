@@ -10,7 +10,7 @@ from unit.domain import given
 
 
 class Events:
-    """Tells of each object how often it was read about."""
+    """Returns an event whose message shows the number of reads so far."""
 
     def __init__(self) -> None:
         self.read: list[str] = []
@@ -24,8 +24,8 @@ class Events:
         return [{"eventTime": "2026-01-01T00:00:00Z", "reason": "FailedMount", "note": f"read {len(self.read)}"}]
 
 
-class Given:
-    """Readings at times that a test sets."""
+class ReaderHarness:
+    """An event reader with a clock that the test sets."""
 
     def __init__(self) -> None:
         self.events, self.now, self.heard = Events(), 0.0, 0
@@ -35,7 +35,7 @@ class Given:
         self.heard += 1
 
     async def said(self, after: float, *uids: str) -> dict[str, list[str]]:
-        """What is shown at a time, once all that is being read is there."""
+        """Set the clock, let the pending reads finish, and return the event messages by UID."""
         self.now = after
         self.reading.latest("bank", uids)
         for _ in range(5):
@@ -43,8 +43,8 @@ class Given:
         return {uid: [one.message for one in events] for uid, events in self.reading.latest("bank", uids).items()}
 
 
-async def test_what_is_stuck_for_a_moment_is_not_read_about_and_later_ever_more_seldom() -> None:
-    world = Given()
+async def test_events_of_a_stuck_object_are_read_after_a_delay_and_then_with_backoff() -> None:
+    world = ReaderHarness()
     assert await world.said(0, "a") == {}
     assert await world.said(FIRST - 1, "a") == {}
     assert world.events.read == []
@@ -57,8 +57,8 @@ async def test_what_is_stuck_for_a_moment_is_not_read_about_and_later_ever_more_
     assert len(world.events.read) <= 3 + 1000 / LONGEST
 
 
-async def test_what_has_come_further_is_forgotten_and_begins_anew() -> None:
-    world = Given()
+async def test_events_and_delay_are_reset_when_an_object_is_no_longer_stuck() -> None:
+    world = ReaderHarness()
     await world.said(0, "a")
     assert await world.said(FIRST, "a") == {"a": ["read 1"]}
     assert await world.said(FIRST + 1) == {}
@@ -67,8 +67,8 @@ async def test_what_has_come_further_is_forgotten_and_begins_anew() -> None:
     assert world.events.read == ["a"]
 
 
-async def test_where_events_cannot_be_read_what_was_known_stays_and_nothing_is_asked_for_at_every_pass() -> None:
-    world = Given()
+async def test_failed_event_read_keeps_the_known_events_and_backs_off() -> None:
+    world = ReaderHarness()
     await world.said(0, "a")
     await world.said(FIRST, "a")
     world.events.forbidden = True
@@ -77,7 +77,7 @@ async def test_where_events_cannot_be_read_what_was_known_stays_and_nothing_is_a
     assert world.events.read == ["a", "a"]
 
 
-def test_stuck_are_pods_and_claims_of_ours_that_do_not_come_further() -> None:
+def test_only_pending_pods_and_pvcs_of_this_network_are_stuck() -> None:
     waits: dict[str, Any] = {"stage": ContainerView(), "ccf": ContainerView(), "ip": None, "phase": "Pending"}
     pods = [given.pod("a", **waits), given.pod("b"), given.pod("c", **waits, owner_uid="another")]
     unbound: dict[str, Any] = {"phase": "Pending", "volume_name": None}

@@ -39,31 +39,31 @@ from ccf_operator.render.node_spec import Platform
 from unit.controller.api_server import Answer, ApiServer
 from unit.domain.given import context, observation, spec, status, volume
 
-TELL, LABEL, APPLY = (
+EVENT, LABEL, APPLY = (
     PublishEvent("Lost", "it is lost", datetime(2026, 1, 1, tzinfo=UTC)),
     LabelPod("a", "1", ()),
     ApplyServices(),
 )
 
 
-def test_pods_come_before_what_only_tells_and_after_their_volumes() -> None:
-    effects: tuple[Effect, ...] = (TELL, CreateNode("a"), LABEL, DeletePod("b", "2"), CreateClaim("v"), APPLY)
-    assert in_order(effects) == ([CreateClaim("v")], [CreateNode("a"), DeletePod("b", "2")], [TELL, LABEL, APPLY])
+def test_pod_effects_run_after_pvc_creation_and_before_other_effects() -> None:
+    effects: tuple[Effect, ...] = (EVENT, CreateNode("a"), LABEL, DeletePod("b", "2"), CreateClaim("v"), APPLY)
+    assert in_order(effects) == ([CreateClaim("v")], [CreateNode("a"), DeletePod("b", "2")], [EVENT, LABEL, APPLY])
 
 
 @pytest.mark.parametrize(
     "asks", [AcknowledgeState("a", "0e", "token"), DeleteRetiredNode("a", "0e"), CreateSnapshot("a")]
 )
-def test_what_waits_for_a_nodes_answer_keeps_nothing_else_waiting(asks) -> None:
-    assert in_order((asks, TELL, LABEL))[2] == [TELL, LABEL, asks]
+def test_requests_to_nodes_run_after_other_effects(asks) -> None:
+    assert in_order((asks, EVENT, LABEL))[2] == [EVENT, LABEL, asks]
 
 
-def test_a_network_is_let_go_when_all_else_is_done() -> None:
-    assert in_order((RemoveFinalizer(), TELL, LABEL))[2] == [TELL, LABEL, RemoveFinalizer()]
+def test_finalizer_is_removed_after_all_other_effects() -> None:
+    assert in_order((RemoveFinalizer(), EVENT, LABEL))[2] == [EVENT, LABEL, RemoveFinalizer()]
 
 
-def planned(command: Command, **fields: object) -> Draft:
-    """A pass that plans a node from a spec with these fields."""
+def plan_node(command: Command, **fields: object) -> Draft:
+    """Return a draft in which a node is planned from a spec with these fields."""
     ctx = context(status(), stage_image="operator:1", spec=spec(**fields))
     node = new_node(ctx, volume("v-a"), command, ctx.spec)
     node.join_address, node.service_certificate = "a:8080", "PEM"
@@ -72,7 +72,7 @@ def planned(command: Command, **fields: object) -> Draft:
 
 
 async def create(server: ApiServer, of: Draft, now: CCFNetworkSpec, stage_image: str = "operator:1") -> list[Failure]:
-    """What fails of the creation of the node that was planned, by an operator that has read this spec."""
+    """Create the planned node as an operator that has read the spec `now`, and return the failures."""
     gateway = Gateway(server)
     executor = Executor(gateway, Platform(stage_image), OperatorMember(gateway.get_secret))
     [record] = of.status.nodes
@@ -80,7 +80,7 @@ async def create(server: ApiServer, of: Draft, now: CCFNetworkSpec, stage_image:
 
 
 async def observe(server: ApiServer, of: Draft) -> Observation:
-    """What an operator sees of the network in the next pass."""
+    """Return the observation for the next reconcile."""
     gateway = Gateway(server)
     raw = {
         "metadata": {"namespace": of.namespace, "name": of.name, "uid": of.uid},
@@ -98,9 +98,9 @@ def containers(pod: dict[str, Any] | None) -> dict[str, tuple[str, list[str]]]:
 
 
 @pytest.mark.parametrize("key", [labels.MANAGED_BY, labels.NETWORK])
-async def test_what_is_on_record_is_seen_though_it_was_given_other_labels(key: str) -> None:
-    """A webhook that sets labels on all that is created is common: `app.kubernetes.io/managed-by` above all."""
-    server, of = ApiServer(), planned(Command.JOIN)
+async def test_recorded_pod_and_pvc_are_observed_after_their_labels_change(key: str) -> None:
+    """Webhooks often set labels on every new object, especially `app.kubernetes.io/managed-by`."""
+    server, of = ApiServer(), plan_node(Command.JOIN)
     [record] = of.status.nodes
     of.status.volumes.append(volume("v-a", uid=None))
     gateway = Gateway(server)
@@ -116,8 +116,8 @@ async def test_what_is_on_record_is_seen_though_it_was_given_other_labels(key: s
     assert set(observed.claims) == {"v-a"}
 
 
-async def test_a_ledger_of_an_earlier_network_is_found_whoever_manages_its_claim() -> None:
-    """A new service would else be started beside it, as if nothing had ever been committed."""
+async def test_pvc_of_an_earlier_network_is_found_with_any_managed_by_label() -> None:
+    """Otherwise the operator would start a new service and ignore the committed ledger."""
     server, of = ApiServer(), context(status())
     gateway = Gateway(server)
     made = claim(of.spec, NetworkRef("bank", "default", "before"), "v-a", "a")
@@ -126,8 +126,8 @@ async def test_a_ledger_of_an_earlier_network_is_found_whoever_manages_its_claim
     assert set((await observe(server, context(NetworkStatus()))).claims) == {"v-a"}
 
 
-async def test_a_pod_that_was_refused_is_made_of_what_its_node_was_planned_of() -> None:
-    server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
+async def test_retried_pod_uses_the_images_and_command_that_were_planned() -> None:
+    server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     [record] = of.status.nodes
     assert len(await create(server, of, of.spec)) == 1
     server.refuses.clear()
@@ -139,8 +139,8 @@ async def test_a_pod_that_was_refused_is_made_of_what_its_node_was_planned_of() 
     assert made["stage"][0] == "operator:1"
 
 
-async def test_a_node_that_an_earlier_operator_has_planned_is_made_from_the_spec_as_it_is() -> None:
-    server, of = ApiServer(), planned(Command.JOIN)
+async def test_node_planned_by_an_earlier_operator_uses_the_current_spec() -> None:
+    server, of = ApiServer(), plan_node(Command.JOIN)
     [record] = of.status.nodes
     record.image, record.entrypoint = None, []
 
@@ -151,8 +151,8 @@ async def test_a_node_that_an_earlier_operator_has_planned_is_made_from_the_spec
 
 
 @pytest.mark.parametrize("changed", [{"consensus": {"electionTimeout": "9s"}}, {"pods": {"runAsUser": 2000}}])
-async def test_no_pod_is_made_beside_a_config_map_of_another_spec(changed: dict[str, Any], wording) -> None:
-    server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
+async def test_pod_is_not_created_when_its_config_map_comes_from_another_spec(changed: dict[str, Any], wording) -> None:
+    server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     [record] = of.status.nodes
     await create(server, of, of.spec)
     server.refuses.clear()
@@ -164,11 +164,11 @@ async def test_no_pod_is_made_beside_a_config_map_of_another_spec(changed: dict[
 
 
 @pytest.mark.parametrize("left", ["configmaps", "pods"])
-async def test_what_was_made_for_another_node_of_the_name_is_neither_taken_nor_touched(left: str, wording) -> None:
-    """A status that was put back may plan a name once more."""
-    server, of = ApiServer(), planned(Command.JOIN)
+async def test_objects_of_another_node_with_the_same_name_are_not_reused_or_changed(left: str, wording) -> None:
+    """The operator can plan the same name again after an older status is restored."""
+    server, of = ApiServer(), plan_node(Command.JOIN)
     [record] = of.status.nodes
-    before = planned(Command.JOIN, image="ccf:8")
+    before = plan_node(Command.JOIN, image="ccf:8")
     await create(server, before, before.spec)
     server.objects = {path: one for path, one in server.objects.items() if left in path}
     there = server.find(left, record.name)
@@ -180,8 +180,8 @@ async def test_what_was_made_for_another_node_of_the_name_is_neither_taken_nor_t
     assert left == "pods" or server.find("pods", record.name) is None
 
 
-async def test_a_node_whose_name_a_config_map_of_another_bears_makes_way_for_one_of_another_name() -> None:
-    server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
+async def test_node_is_outdated_when_the_config_map_with_its_name_belongs_to_another_node() -> None:
+    server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     [record] = of.status.nodes
     await create(server, of, of.spec)
 
@@ -192,9 +192,11 @@ async def test_a_node_whose_name_a_config_map_of_another_bears_makes_way_for_one
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.START])
 @pytest.mark.parametrize("left", ["configmaps", "pods"])
-async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, command: Command, wording) -> None:
-    """An upgraded operator may render the same record otherwise: here it is told another name of the cluster's DNS."""
-    server, of = ApiServer(), planned(command)
+async def test_pod_and_config_map_rendered_differently_by_two_operators_are_not_combined(
+    left: str, command: Command, wording
+) -> None:
+    """An upgraded operator can render the same record differently. Here it has another cluster domain."""
+    server, of = ApiServer(), plan_node(command)
     [record] = of.status.nodes
     assert not await create(server, of, of.spec)
     server.objects = {path: one for path, one in server.objects.items() if left in path}
@@ -211,8 +213,8 @@ async def test_no_node_is_made_of_what_two_operators_have_rendered(left: str, co
     assert has_outdated_spec(after, after.status.nodes[0]), "one of another name takes its place"
 
 
-async def test_what_an_earlier_operator_made_without_a_digest_of_its_rendering_is_taken() -> None:
-    server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
+async def test_config_map_of_an_earlier_operator_without_a_config_digest_is_accepted() -> None:
+    server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     await create(server, of, of.spec)
     server.refuses.clear()
     for made in server.objects.values():
@@ -221,9 +223,9 @@ async def test_what_an_earlier_operator_made_without_a_digest_of_its_rendering_i
     assert not await create(server, of, of.spec)
 
 
-async def test_what_changes_from_pass_to_pass_keeps_no_pod_from_being_made() -> None:
-    """Each pass makes another token for the joiner, and may know of another configuration."""
-    server, of = ApiServer(refuses={"pods"}), planned(Command.JOIN)
+async def test_values_that_change_between_reconciles_do_not_block_pod_creation() -> None:
+    """Each reconcile generates a new token for the joiner, and may observe a different configuration."""
+    server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     [record] = of.status.nodes
     await create(server, of, of.spec)
     server.refuses.clear()
@@ -234,7 +236,7 @@ async def test_what_changes_from_pass_to_pass_keeps_no_pod_from_being_made() -> 
     assert server.find("pods", record.name) is not None
 
 
-async def test_what_the_api_server_has_no_time_for_waits_for_as_long_as_it_says() -> None:
+async def test_throttled_effect_waits_for_the_retry_after_delay() -> None:
     gateway = Gateway(ApiServer(refuses={"persistentvolumeclaims"}, refusal=Answer(429, {}, {"Retry-After": "60"})))
     executor = Executor(gateway, Platform("operator:1"), OperatorMember(gateway.get_secret))
     observed = observation(status())
@@ -242,7 +244,7 @@ async def test_what_the_api_server_has_no_time_for_waits_for_as_long_as_it_says(
     assert tried == [1, 0]
 
 
-async def test_a_volume_of_one_snapshot_does_not_pass_for_that_of_another() -> None:
+async def test_pvc_restored_from_one_snapshot_is_not_accepted_for_another() -> None:
     gateway = Gateway(ApiServer())
     executor = Executor(gateway, Platform("operator:1"), OperatorMember(gateway.get_secret))
     monday, tuesday = (

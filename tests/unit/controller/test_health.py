@@ -9,8 +9,8 @@ import httpx
 from ccf_operator.controller import health
 
 
-class Slow:
-    """Takes until it is released, and says whether it was."""
+class BlockingMetrics:
+    """Blocks a scrape until it is released, and reports whether that happened before the timeout."""
 
     def __init__(self) -> None:
         self.begun, self.released = threading.Event(), threading.Event()
@@ -20,8 +20,8 @@ class Slow:
         return b"released %d" % self.released.wait(20)
 
 
-async def test_the_operator_goes_on_while_it_is_scraped() -> None:
-    slow = Slow()
+async def test_liveness_endpoint_responds_during_a_slow_metrics_scrape() -> None:
+    slow = BlockingMetrics()
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     async with (

@@ -36,6 +36,6 @@ def test_each_outcome_leads_to_its_state(outcome):
         (Outcome.WATCH_GAP, 5, ([None] * 20 + [1]) * 2),
     ],
 )
-def test_the_delays_of_a_repeated_outcome(outcome, requested, delays):
+def test_repeated_outcome_follows_its_backoff_schedule(outcome, requested, delays):
     current = LoopState()
     assert [(current := transition(current, outcome, requested)).delay for _ in delays] == delays

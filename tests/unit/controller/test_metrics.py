@@ -13,7 +13,7 @@ from ccf_operator.domain.presentation.measurements import Sample
 LABELS = {"namespace": "prod", "network": "bank"}
 
 
-def test_a_network_that_is_gone_leaves_no_series() -> None:
+def test_deleted_network_leaves_no_series() -> None:
     metrics = Metrics()
     metrics.network_measured("uid", "prod", "bank", [Sample("ccf_network_nodes_wanted", 3)])
     assert metrics.registry.get_sample_value("ccf_network_nodes_wanted", LABELS) == 3
@@ -21,7 +21,7 @@ def test_a_network_that_is_gone_leaves_no_series() -> None:
     assert metrics.registry.get_sample_value("ccf_network_nodes_wanted", LABELS) is None
 
 
-def test_a_pass_counts_as_what_it_came_to() -> None:
+def test_reconciles_are_counted_by_result() -> None:
     metrics = Metrics()
     with metrics.measure_reconcile():
         pass
@@ -34,18 +34,18 @@ def test_a_pass_counts_as_what_it_came_to() -> None:
     assert counted == {"success": 1, "error": 1}
 
 
-def test_a_step_takes_as_long_as_since_the_one_before_that_was_reached() -> None:
+def test_step_duration_starts_at_the_previous_step_that_was_reached() -> None:
     start = datetime(2026, 1, 1, tzinfo=UTC)
     timeline = Timeline(proven_at=start, fenced_at=start + timedelta(seconds=2), chosen_at=start + timedelta(seconds=5))
     assert list(step_durations(timeline)) == [("fenced", 2.0), ("chosen", 3.0)]
     assert list(step_durations(Timeline())) == []
 
 
-def test_steps_are_counted_before_the_first_recovery() -> None:
+def test_step_histogram_is_exported_before_the_first_recovery() -> None:
     assert Metrics().registry.get_sample_value("ccf_recovery_step_duration_seconds_count", {"step": "open"}) == 0
 
 
-def test_an_operator_that_leads_no_more_shows_no_network() -> None:
+def test_network_series_are_removed_when_leadership_ends() -> None:
     metrics = Metrics()
     with metrics.leading():
         metrics.network_measured("uid", "prod", "bank", [Sample("ccf_network_nodes_wanted", 3)])
@@ -68,7 +68,7 @@ async def test_polls_of_nodes_are_counted_by_whether_they_answered() -> None:
     assert found == [2, 1]
 
 
-def test_a_scrape_shows_what_the_library_would_write_also_after_a_network_has_changed_or_gone() -> None:
+def test_scrape_matches_the_prometheus_library_after_networks_change_or_are_deleted() -> None:
     metrics = Metrics()
     for uid, wanted in (("a", 3), ("b", 5), ("a", 7)):
         samples = [Sample("ccf_network_nodes_wanted", wanted), Sample("ccf_network_phase", 1, {"phase": "Running"})]

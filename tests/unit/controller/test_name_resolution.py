@@ -15,7 +15,7 @@ FOUND_6 = [(socket.AF_INET6, socket.SOCK_STREAM, 6, "", ("fd00::7", 0, 0, 0))]
 
 
 class Resolver:
-    """Answers for the event loop."""
+    """Replaces the event loop's DNS resolver."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, answer: Any) -> None:
         self.asked: list[str] = []
@@ -29,7 +29,7 @@ class Resolver:
         return self.answer
 
 
-async def said(resolving: NameResolver, heard: asyncio.Event, name: str) -> NamesView:
+async def wait_for_resolution(resolving: NameResolver, heard: asyncio.Event, name: str) -> NamesView:
     assert resolving.latest([name]).of == {}, "a pass does not wait for it"
     async with asyncio.timeout(30):
         await heard.wait()
@@ -48,17 +48,19 @@ async def said(resolving: NameResolver, heard: asyncio.Event, name: str) -> Name
         (OSError("no resolver"), Resolution.NO_ANSWER),
     ],
 )
-async def test_what_the_resolver_says(monkeypatch: pytest.MonkeyPatch, answer: Any, resolution: Resolution) -> None:
+async def test_dns_results_and_errors_map_to_a_resolution(
+    monkeypatch: pytest.MonkeyPatch, answer: Any, resolution: Resolution
+) -> None:
     Resolver(monkeypatch, answer)
     heard = asyncio.Event()
-    assert (await said(NameResolver(heard.set), heard, "a.svc")).of == {"a.svc": resolution}
+    assert (await wait_for_resolution(NameResolver(heard.set), heard, "a.svc")).of == {"a.svc": resolution}
 
 
-async def test_it_is_asked_once_and_forgets_names_that_nobody_asks_for(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_name_is_resolved_once_and_forgotten_when_no_longer_needed(monkeypatch: pytest.MonkeyPatch) -> None:
     resolver = Resolver(monkeypatch, FOUND_4)
     heard = asyncio.Event()
     resolving = NameResolver(heard.set)
-    await said(resolving, heard, "a.svc")
+    await wait_for_resolution(resolving, heard, "a.svc")
     resolving.latest(["a.svc"])
     assert resolver.asked == ["a.svc"]
     assert resolving.latest([]) == NamesView(), "no query is sent without a name to resolve"
@@ -77,13 +79,11 @@ async def test_it_is_asked_once_and_forgets_names_that_nobody_asks_for(monkeypat
         ("", None),
     ],
 )
-def test_the_clusters_domain_by_the_operators_own_resolver(configuration: str, domain: str | None) -> None:
+def test_cluster_domain_is_read_from_the_resolver_search_list(configuration: str, domain: str | None) -> None:
     assert search_domain(configuration) == domain
 
 
-async def test_a_resolver_configuration_that_cannot_be_read_is_none(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+async def test_missing_resolv_conf_gives_no_search_domain(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     Resolver(monkeypatch, FOUND_4)
     assert NameResolver(lambda: None, tmp_path / "missing").latest(["a"]).search_domain is None
     (tmp_path / "resolv.conf").write_text("search svc.corp.example\n")

@@ -1,4 +1,4 @@
-"""Which events start a loop and which wake one."""
+"""Tests which events start a network's loop and which events wake it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def network(uid: str = "1", **metadata: Any) -> dict[str, Any]:
     return {"metadata": {"namespace": "money", "name": "bank", "uid": uid, "generation": 1, **metadata}}
 
 
-async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
+async def test_repeated_events_start_only_one_loop_for_each_network() -> None:
     built = Built()
     watchers = NetworkLoops(built)
 
@@ -31,7 +31,7 @@ async def test_one_loop_for_each_object_however_often_it_is_seen() -> None:
     await watchers.close()
 
 
-async def test_a_loop_does_not_keep_what_the_handler_that_started_it_had() -> None:
+async def test_loop_does_not_retain_the_context_of_the_handler_that_started_it() -> None:
     watchers, handler, event = NetworkLoops(Built()), contextvars.Context(), asyncio.Event()
     handler.run(contextvars.ContextVar[object]("cause").set, event)
     handler.run(watchers.on_network, network())
@@ -42,7 +42,7 @@ async def test_a_loop_does_not_keep_what_the_handler_that_started_it_had() -> No
     await watchers.close()
 
 
-async def test_our_own_status_wakes_nobody_and_the_users_changes_do() -> None:
+async def test_spec_and_metadata_changes_wake_the_loop_but_status_changes_do_not() -> None:
     built = Built()
     watchers = NetworkLoops(built)
     watchers.on_network(network())
@@ -76,7 +76,7 @@ async def test_a_pod_wakes_its_own_network_only() -> None:
     await watchers.close()
 
 
-async def test_an_object_made_anew_under_the_same_name_has_a_loop_of_its_own() -> None:
+async def test_recreated_network_gets_a_new_loop() -> None:
     built = Built()
     watchers = NetworkLoops(built)
 
@@ -87,7 +87,7 @@ async def test_an_object_made_anew_under_the_same_name_has_a_loop_of_its_own() -
     await watchers.close()
 
 
-async def test_no_failure_ends_a_loop_and_closing_does() -> None:
+async def test_loop_survives_failures_and_stops_on_close() -> None:
     watchers = NetworkLoops(Built())
     watchers.on_network(network())
     for _ in range(10):
@@ -105,7 +105,7 @@ async def test_no_failure_ends_a_loop_and_closing_does() -> None:
 @pytest.mark.parametrize(
     ("phase", "ready", "waits"), [("Running", "True", True), ("Running", "False", False), ("Recovering", "True", False)]
 )
-async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
+async def test_only_healthy_networks_have_routine_urgency_at_startup(
     phase: str, ready: str, waits: bool, pod_first: bool
 ) -> None:
     watchers = NetworkLoops(built := Built())
@@ -121,8 +121,11 @@ async def test_which_networks_wait_for_their_turn_when_an_operator_starts(
     await watchers.close()
 
 
-async def test_a_network_whose_nodes_fail_takes_no_turn_from_one_that_was_edited_or_is_lost() -> None:
-    """Nodes are missed at once, their pods only when a kubelet says so: after 40 s, if their machine is lost."""
+async def test_suspected_edited_and_unhealthy_networks_have_separate_urgencies() -> None:
+    """The operator notices an unresponsive node immediately.
+
+    Its pod's status changes later: after 40 s if the Kubernetes node is lost.
+    """
     watchers = NetworkLoops(built := Built())
     running = {"phase": "Running", "service": {"openedAt": "2026-01-01"}}
     for name in ("bank", "vault"):

@@ -1,4 +1,4 @@
-"""Specs and statuses that cannot be read: nothing is guessed, and deletion still works."""
+"""The operator does not guess at an invalid spec or status, and the object can still be deleted."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ def deleting(**parts: Any) -> dict[str, Any]:
     return object_
 
 
-def test_no_status_yet_is_an_empty_one() -> None:
+def test_missing_status_is_parsed_as_empty() -> None:
     assert status_of(raw()) == NetworkStatus()
 
 
-def test_fields_of_a_newer_operator_do_not_matter() -> None:
+def test_status_fields_of_a_newer_operator_are_ignored() -> None:
     assert status_of(raw(status={"phase": "Running", "invented": {"later": 1}})).phase is Phase.RUNNING
 
 
 @pytest.mark.parametrize(("said", "refused"), [("401 InvalidQuote", RefusedAttestation.OTHER), ("no such key", None)])
-def test_a_refused_attestation_is_read_where_an_earlier_operator_has_kept_only_the_words(
+def test_attestation_refusal_is_derived_from_the_message_stored_by_an_earlier_operator(
     said: str, refused: RefusedAttestation | None
 ) -> None:
     written = {"joinFailures": {"count": 3, "lastAt": "2026-01-01T00:00:00Z", "said": said}}
@@ -45,22 +45,22 @@ def test_a_refused_attestation_is_read_where_an_earlier_operator_has_kept_only_t
     assert failures.refused is refused
 
 
-def test_a_status_that_cannot_be_read_is_never_taken_for_an_empty_one() -> None:
+def test_invalid_status_raises_an_error_instead_of_being_treated_as_empty() -> None:
     with pytest.raises(Unreadable, match=r"phase"):
         status_of(raw(status={"phase": "Levitating"}))
 
 
-def test_a_spec_that_cannot_be_read_is_said() -> None:
+def test_invalid_spec_raises_an_error_that_names_the_field() -> None:
     with pytest.raises(Unreadable, match="image"):
         spec_of(raw(spec={**SPEC, "image": 7}))
 
 
-def test_an_object_that_is_being_deleted_can_go_whatever_is_written_in_it() -> None:
+def test_invalid_spec_and_status_do_not_block_deletion() -> None:
     assert status_of(deleting(status={"phase": "Levitating"})) == NetworkStatus()
     assert spec_of(deleting(spec={})).nodes == 3
 
 
-def test_a_status_survives_the_wire() -> None:
+def test_status_survives_a_serialization_round_trip() -> None:
     status = NetworkStatus(
         nodes=[
             NodeRecord.model_validate(

@@ -1,4 +1,4 @@
-"""What ends the rest of a network, and what does not."""
+"""Tests which changes wake an idle network."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from unit.ccf.recorded_node import Answer, Served, serve
 from unit.domain.given import OLD, at
 
-LOST = 500, b'{"error":{"code":"SessionConsistencyLost"}}'
+SESSION_LOST = 500, b'{"error":{"code":"SessionConsistencyLost"}}'
 
 
 def commit(seqno: int) -> Answer:
@@ -33,7 +33,7 @@ def consensus(view: int = 2, heard: int = 0) -> Answer:
 
 
 class Node:
-    """A node whose answers a test changes; it sees how often it is asked."""
+    """A node that counts its polls, and whose responses the test can change."""
 
     def __init__(self) -> None:
         self.answers: dict[str, Answer | None] = {"/node/commit": commit(10), "/node/consensus": consensus()}
@@ -46,7 +46,7 @@ class Node:
         return self.answers[path]
 
 
-def known(served: Served, seen_at: datetime | None = None) -> SteadyNetwork:
+def steady_network(served: Served, seen_at: datetime | None = None) -> SteadyNetwork:
     said = opinion(parse_consensus(json.loads(consensus()[1])))
     mark = HighWaterMark(tx_id="2.10", service=OLD, seen_at=seen_at or datetime.now(UTC))
     return SteadyNetwork((SteadyNode("127.0.0.1", served.node_id, said),), mark)
@@ -56,7 +56,7 @@ def monitor(served: Served, notify: Callable[[], None]) -> NodeMonitor:
     return NodeMonitor(notify, port=served.port, interval=(0.01, 0.02))
 
 
-async def test_a_node_that_says_the_same_is_asked_over_one_connection(tmp_path: Path) -> None:
+async def test_stable_node_is_polled_over_one_connection_without_a_reconcile(tmp_path: Path) -> None:
     node, changed, enough = Node(), asyncio.Event(), asyncio.Event()
 
     def commits(asked: int) -> None:
@@ -67,7 +67,7 @@ async def test_a_node_that_says_the_same_is_asked_over_one_connection(tmp_path: 
     node.on_question = commits
     async with serve(tmp_path, node.answer) as served:
         watch = monitor(served, changed.set)
-        async with asyncio.timeout(10), watch.watching(known(served), lambda: False):
+        async with asyncio.timeout(10), watch.watching(steady_network(served), lambda: False):
             await enough.wait()
         assert served.connections == 1
     assert not changed.is_set()
@@ -75,18 +75,18 @@ async def test_a_node_that_says_the_same_is_asked_over_one_connection(tmp_path: 
     assert watch.committed.tx_id >= (2, 14), "what was heard counts though no status says so yet"
 
 
-async def test_each_poll_is_told_with_whether_it_was_answered(tmp_path: Path) -> None:
+async def test_result_of_each_poll_is_reported(tmp_path: Path) -> None:
     node, changed = Node(), asyncio.Event()
     polls: list[bool] = []
 
     def fails_at_the_third(asked: int) -> None:
         if asked == 3:
-            node.answers["/node/commit"] = LOST
+            node.answers["/node/commit"] = SESSION_LOST
 
     node.on_question = fails_at_the_third
     async with serve(tmp_path, node.answer) as served:
         watch = replace(monitor(served, changed.set), polled=polls.append)
-        async with asyncio.timeout(10), watch.watching(known(served), lambda: False):
+        async with asyncio.timeout(10), watch.watching(steady_network(served), lambda: False):
             await changed.wait()
     assert polls == [True, True, False]
 
@@ -95,28 +95,30 @@ async def test_each_poll_is_told_with_whether_it_was_answered(tmp_path: Path) ->
     "change",
     [
         {"/node/consensus": consensus(view=3), "/node/commit": commit(11)},
-        {"/node/commit": LOST},
+        {"/node/commit": SESSION_LOST},
         {"/node/commit": None},
         {"/node/commit": (200, b"rubbish")},
         {"/node/commit": (200, b" " * 100_000)},
     ],
     ids=["another view", "session lost", "silence", "rubbish", "endless"],
 )
-async def test_whatever_else_it_does_is_news(tmp_path: Path, change: dict[str, Answer | None]) -> None:
+async def test_view_change_or_bad_response_requests_a_reconcile(
+    tmp_path: Path, change: dict[str, Answer | None]
+) -> None:
     node, changed = Node(), asyncio.Event()
     node.on_question = lambda asked: node.answers.update(change if asked == 3 else {})
     async with serve(tmp_path, node.answer) as served:
-        watching = monitor(served, changed.set).watching(known(served), lambda: False)
+        watching = monitor(served, changed.set).watching(steady_network(served), lambda: False)
         async with asyncio.timeout(10), watching:
             await changed.wait()
     assert node.asked == 3
 
 
-async def test_what_is_committed_is_written_down_before_the_mark_is_old(tmp_path: Path) -> None:
+async def test_new_commit_requests_a_reconcile_when_the_high_water_mark_is_old(tmp_path: Path) -> None:
     node, changed = Node(), asyncio.Event()
     node.on_question = lambda asked: node.answers.update({"/node/commit": commit(11)} if asked == 3 else {})
     async with serve(tmp_path, node.answer) as served:
-        watching = monitor(served, changed.set).watching(known(served, seen_at=at(0)), lambda: False)
+        watching = monitor(served, changed.set).watching(steady_network(served, seen_at=at(0)), lambda: False)
         async with asyncio.timeout(10), watching:
             await changed.wait()
     assert node.asked == 3
@@ -126,12 +128,15 @@ async def test_reconcile_is_requested_when_the_mark_must_be_confirmed(tmp_path: 
     node, changed = Node(), asyncio.Event()
     async with serve(tmp_path, node.answer) as served:
         watch = replace(monitor(served, changed.set), clock=lambda: at(node.asked))
-        async with asyncio.timeout(10), watch.watching(replace(known(served), confirm_at=at(3)), lambda: False):
+        async with (
+            asyncio.timeout(10),
+            watch.watching(replace(steady_network(served), confirm_at=at(3)), lambda: False),
+        ):
             await changed.wait()
     assert node.asked == 3
 
 
-async def test_the_last_commit_before_a_pause_is_written_down_too(tmp_path: Path) -> None:
+async def test_last_commit_before_a_pause_requests_a_reconcile_once_the_mark_is_old(tmp_path: Path) -> None:
     node, changed, time = Node(), asyncio.Event(), [at(0)]
 
     def passes(asked: int) -> None:
@@ -142,36 +147,36 @@ async def test_the_last_commit_before_a_pause_is_written_down_too(tmp_path: Path
     node.on_question = passes
     async with serve(tmp_path, node.answer) as served:
         watch = replace(monitor(served, changed.set), clock=lambda: time[-1])
-        async with asyncio.timeout(10), watch.watching(known(served, seen_at=at(0)), lambda: False):
+        async with asyncio.timeout(10), watch.watching(steady_network(served, seen_at=at(0)), lambda: False):
             await changed.wait()
     assert node.asked == 5
 
 
-async def test_what_another_service_has_committed_is_no_news(tmp_path: Path) -> None:
+async def test_commit_of_another_service_requests_no_reconcile(tmp_path: Path) -> None:
     node, changed, enough = Node(), asyncio.Event(), asyncio.Event()
     node.on_question = lambda asked: enough.set() if asked == 3 else None
     async with serve(tmp_path, node.answer) as served:
         watch = monitor(served, changed.set)
         watch.committed = HighWaterMark(tx_id="9.99", service="another", seen_at=at(0))
-        async with asyncio.timeout(10), watch.watching(known(served, seen_at=at(0)), lambda: False):
+        async with asyncio.timeout(10), watch.watching(steady_network(served, seen_at=at(0)), lambda: False):
             await enough.wait()
     assert not changed.is_set()
 
 
-async def test_another_at_its_address_is_asked_nothing(tmp_path: Path) -> None:
+async def test_node_with_an_unexpected_key_receives_no_request(tmp_path: Path) -> None:
     node, changed = Node(), asyncio.Event()
     async with serve(tmp_path, node.answer) as served:
-        expected = known(replace(served, node_id="ab" * 32))
+        expected = steady_network(replace(served, node_id="ab" * 32))
         async with asyncio.timeout(10), monitor(served, changed.set).watching(expected, lambda: False):
             await changed.wait()
     assert served.received == b""
 
 
-async def test_events_that_may_have_been_missed_end_it(tmp_path: Path) -> None:
+async def test_possible_watch_gap_requests_a_reconcile(tmp_path: Path) -> None:
     node, changed = Node(), asyncio.Event()
     async with serve(tmp_path, node.answer) as served:
         missed = asyncio.Event()
         node.on_question = lambda asked: missed.set() if asked == 2 else None
-        async with asyncio.timeout(10), monitor(served, changed.set).watching(known(served), missed.is_set):
+        async with asyncio.timeout(10), monitor(served, changed.set).watching(steady_network(served), missed.is_set):
             await changed.wait()
     assert node.asked == 2

@@ -19,7 +19,7 @@ from unit.controller.api_server import ApiServer
 from unit.domain.given import at, context, inputs, spec, status, volume
 
 
-async def test_config_maps_are_known_by_their_metadata_and_the_identity_by_what_it_holds() -> None:
+async def test_config_maps_are_listed_as_metadata_and_the_identity_is_read_only_when_changed() -> None:
     server, of = ApiServer(), context(status(), stage_image="operator:1")
     node = new_node(of, volume("v-a"), Command.JOIN, of.spec)
     node.join_address, node.service_certificate = "a:8080", "PEM"
@@ -53,7 +53,7 @@ async def test_config_maps_are_known_by_their_metadata_and_the_identity_by_what_
     assert changed.recovery_count == 8
 
 
-async def test_a_user_that_cannot_read_the_volumes_is_seen_and_not_followed() -> None:
+async def test_changed_run_as_user_is_observed_but_not_applied() -> None:
     gateway, of = Gateway(ApiServer()), context(status(run_as_user=1000), spec=spec(pods={"runAsUser": 2000}))
     raw = {
         "metadata": {"namespace": of.namespace, "name": of.name, "uid": of.uid},

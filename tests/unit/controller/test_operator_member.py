@@ -28,8 +28,8 @@ from members import generate_operator_member
 MEMBER = generate_operator_member("operator")
 
 
-def api(answer: Raw | KubeError | None) -> OperatorMember:
-    """Signs with what an API server answers to whoever reads the Secret."""
+def member_reading(answer: Raw | KubeError | None) -> OperatorMember:
+    """Return an operator member whose read of the Secret returns or raises `answer`."""
 
     async def read(namespace: str, name: str) -> Raw | None:
         if isinstance(answer, KubeError):
@@ -58,21 +58,21 @@ def certificate(key: ec.EllipticCurvePrivateKey) -> str:
     return made.sign(key, SHA256()).public_bytes(Encoding.PEM).decode()
 
 
-GOOD = secret(tls_crt=MEMBER.certificate_pem, tls_key=MEMBER.key_pem)
+VALID_SECRET = secret(tls_crt=MEMBER.certificate_pem, tls_key=MEMBER.key_pem)
 P384, K1 = ec.generate_private_key(ec.SECP384R1()), ec.generate_private_key(ec.SECP256K1())
 
 
 async def read_member(raw: Raw | None) -> Any:
-    return await api(raw).see("ns", "bank-operator")
+    return await member_reading(raw).see("ns", "bank-operator")
 
 
-async def test_a_good_secret_shows_whose_it_is_and_nothing_else() -> None:
-    view = await read_member(GOOD)
+async def test_valid_secret_exposes_the_member_id_but_not_the_key() -> None:
+    view = await read_member(VALID_SECRET)
     assert (view.member_id, view.problem) == (member_id(MEMBER.certificate_pem), None)
     assert MEMBER.key_pem.splitlines()[1] not in repr(view)
 
 
-async def test_a_key_in_the_older_form_and_a_chain_are_taken_too() -> None:
+async def test_traditional_openssl_key_and_certificate_chain_are_accepted() -> None:
     older = P384.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption()).decode()
     chain = certificate(P384) + MEMBER.certificate_pem
     assert (await read_member(secret(tls_crt=chain, tls_key=older))).member_id == member_id(certificate_of(chain))
@@ -128,7 +128,9 @@ def certificate_of(chain: str) -> str:
         ),
     ],
 )
-async def test_what_is_wrong_is_said_without_the_key(raw: Raw | None, reason: MemberReason, fact: str, wording) -> None:
+async def test_unusable_secret_is_reported_without_revealing_the_key(
+    raw: Raw | None, reason: MemberReason, fact: str, wording
+) -> None:
     view = await read_member(raw)
     assert (view.problem, view.member_id) == (reason, None)
     assert fact in view.detail
@@ -136,47 +138,47 @@ async def test_what_is_wrong_is_said_without_the_key(raw: Raw | None, reason: Me
     assert "PRIVATE KEY" not in view.detail
 
 
-async def test_an_api_server_that_refuses_or_is_away_breaks_nothing() -> None:
-    refused = await api(Forbidden("no")).see("ns", "bank-operator")
+async def test_api_error_reading_the_secret_is_reported_as_a_problem() -> None:
+    refused = await member_reading(Forbidden("no")).see("ns", "bank-operator")
     assert refused.problem is MemberReason.SECRET_FORBIDDEN
     assert "{namespace: ns, secret: bank-operator}" in refused.detail
-    away = await api(Unavailable("no answer")).see("ns", "bank-operator")
+    away = await member_reading(Unavailable("no answer")).see("ns", "bank-operator")
     assert away.problem is MemberReason.SECRET_UNUSABLE
 
 
-async def right() -> None:
-    """Nothing has changed since."""
+async def still_current() -> None:
+    """Confirm that the network has not changed since the decision."""
 
 
-NOWHERE = Recipient("127.0.0.1", "00" * 32, MEMBER.certificate_pem)
+UNREACHABLE_NODE = Recipient("127.0.0.1", "00" * 32, MEMBER.certificate_pem)
 
 
-async def test_nothing_is_signed_with_a_key_that_was_put_there_since(wording) -> None:
+async def test_nothing_is_signed_when_the_key_has_changed_since_the_decision(wording) -> None:
     asks = AcknowledgeState("bank-0", "ff" * 32, "token")
     with pytest.raises(NotSigned) as refused:
-        await api(GOOD).sign(asks, "ns", "bank-operator", NOWHERE, right)
+        await member_reading(VALID_SECRET).sign(asks, "ns", "bank-operator", UNREACHABLE_NODE, still_current)
     assert str(refused.value) == wording
 
 
 async def test_nothing_is_signed_without_a_usable_key(wording) -> None:
     asks = AcknowledgeState("bank-0", "ff" * 32, "token")
     with pytest.raises(NotSigned) as refused:
-        await api(None).sign(asks, "ns", "bank-operator", NOWHERE, right)
+        await member_reading(None).sign(asks, "ns", "bank-operator", UNREACHABLE_NODE, still_current)
     assert str(refused.value) == wording
 
 
-async def test_a_node_that_is_not_there_has_refused_nothing() -> None:
+async def test_unreachable_node_is_not_recorded_as_a_refusal() -> None:
     asks = AcknowledgeState("bank-0", member_id(MEMBER.certificate_pem), "token")
-    signing = api(GOOD)
+    signing = member_reading(VALID_SECRET)
     with pytest.raises(NotSigned):
-        await signing.sign(asks, "ns", "bank-operator", NOWHERE, right)
+        await signing.sign(asks, "ns", "bank-operator", UNREACHABLE_NODE, still_current)
     assert (await signing.see("ns", "bank-operator")).refused == {}
 
 
-async def test_what_is_out_of_date_by_then_is_not_sent() -> None:
+async def test_request_is_not_sent_when_the_network_has_changed() -> None:
     async def outdated() -> None:
         raise Conflict("the network has changed meanwhile")
 
     asks = AcknowledgeState("bank-0", member_id(MEMBER.certificate_pem), "token")
     with pytest.raises(Conflict):
-        await api(GOOD).sign(asks, "ns", "bank-operator", NOWHERE, outdated)
+        await member_reading(VALID_SECRET).sign(asks, "ns", "bank-operator", UNREACHABLE_NODE, outdated)

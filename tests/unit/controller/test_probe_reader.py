@@ -9,8 +9,8 @@ from ccf_operator.model import labels
 from unit.domain.given import UID, ended_container, pod
 
 
-class Given:
-    """Readings at times that a test sets."""
+class ReaderHarness:
+    """A probe reader with a clock that the test sets."""
 
     def __init__(self) -> None:
         self.now, self.heard, self.asked, self.forbidden = 0.0, 0, list[str](), False
@@ -27,7 +27,7 @@ class Given:
         self.heard += 1
 
     async def said(self, *pods: PodView) -> dict[str, ProbeOutput]:
-        """What is shown once all that is being read is there."""
+        """Let the pending reads finish, and return the output by pod UID."""
         self.reader.latest("bank", pods, UID)
         for _ in range(5):
             await asyncio.sleep(0)
@@ -38,8 +38,8 @@ def probe(ccf: ContainerView, role: labels.Role = labels.Role.PROBE) -> PodView:
     return pod("p", labels={labels.ROLE: role.value}, ccf=ccf)
 
 
-async def test_the_log_of_a_probe_is_read_once_when_it_has_ended() -> None:
-    world, ended = Given(), probe(ended_container(0))
+async def test_probe_log_is_read_once_after_the_container_exits() -> None:
+    world, ended = ReaderHarness(), probe(ended_container(0))
     assert await world.said(probe(ContainerView(running=True)), probe(ended_container(0), labels.Role.NODE)) == {}
     assert await world.said(ended) == {ended.uid: ProbeOutput("ccf-7.0.22")}
     world.now = 100
@@ -47,13 +47,13 @@ async def test_the_log_of_a_probe_is_read_once_when_it_has_ended() -> None:
     assert (world.asked, world.heard) == (["p"], 1)
 
 
-async def test_so_is_that_of_a_joiner_whose_code_is_refused() -> None:
+async def test_log_of_a_joiner_with_a_refused_attestation_is_read() -> None:
     refused = probe(ended_container(134, message="401 InvalidQuote"), labels.Role.NODE)
-    assert list(await Given().said(refused)) == [refused.uid]
+    assert list(await ReaderHarness().said(refused)) == [refused.uid]
 
 
-async def test_a_log_that_cannot_be_read_is_tried_again_after_a_while() -> None:
-    world, ended = Given(), probe(ended_container(0))
+async def test_failed_log_read_is_retried_after_a_delay() -> None:
+    world, ended = ReaderHarness(), probe(ended_container(0))
     world.forbidden = True
     assert await world.said(ended) == {ended.uid: ProbeOutput(problem="pods/log is forbidden")}
     world.forbidden = False

@@ -8,7 +8,7 @@ from unit.domain.given import at
 
 
 class Clock:
-    """A clock that is set."""
+    """A clock that the test sets."""
 
     def __init__(self) -> None:
         self.now = at(0)
@@ -17,21 +17,21 @@ class Clock:
         return self.now
 
 
-def counting() -> tuple[Reachability, Clock]:
+def reachability_and_clock() -> tuple[Reachability, Clock]:
     clock = Clock()
     return Reachability(OperatorView(pod="op-1", machine="m9"), clock), clock
 
 
-def test_it_counts_over_all_networks() -> None:
-    reachability, _ = counting()
+def test_pods_are_counted_across_all_networks() -> None:
+    reachability, _ = reachability_and_clock()
     reachability.update("one", pods=3, reached=0)
     result = reachability.update("two", pods=3, reached=1)
     assert (result.pods, result.networks, result.unreached_since) == (6, 2, None)
     assert (result.pod, result.machine) == ("op-1", "m9")
 
 
-def test_since_when_none_is_reached() -> None:
-    reachability, clock = counting()
+def test_unreached_since_is_set_only_while_no_pod_of_any_network_is_reached() -> None:
+    reachability, clock = reachability_and_clock()
     assert reachability.update("one", pods=3, reached=3).unreached_since is None
     clock.now = at(5)
     assert reachability.update("two", pods=3, reached=0).unreached_since is None, "the other is"
@@ -42,8 +42,8 @@ def test_since_when_none_is_reached() -> None:
     assert reachability.update("one", pods=3, reached=1).unreached_since is None
 
 
-def test_a_network_that_is_not_looked_at_any_more_does_not_count() -> None:
-    reachability, clock = counting()
+def test_network_without_recent_updates_is_not_counted() -> None:
+    reachability, clock = reachability_and_clock()
     reachability.update("gone", pods=3, reached=3)
     clock.now = at(0) + REMEMBERED + timedelta(seconds=1)
     result = reachability.update("one", pods=2, reached=0)
@@ -51,13 +51,13 @@ def test_a_network_that_is_not_looked_at_any_more_does_not_count() -> None:
 
 
 def test_networks_without_pods_do_not_count() -> None:
-    reachability, _ = counting()
+    reachability, _ = reachability_and_clock()
     result = reachability.update("one", pods=0, reached=0)
     assert (result.pods, result.networks, result.unreached_since) == (0, 0, None)
 
 
-def test_an_idle_network_counts_until_long_after() -> None:
-    reachability, clock = counting()
+def test_idle_network_is_counted_and_expires_only_after_it_stops_being_idle() -> None:
+    reachability, clock = reachability_and_clock()
     reachability.update("steady", pods=3, reached=3)
     with reachability.while_idle("steady"):
         clock.now += 5 * REMEMBERED

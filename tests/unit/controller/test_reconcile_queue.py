@@ -25,7 +25,7 @@ class Reconciles:
             await asyncio.Future()
 
 
-async def test_neither_urgent_nor_routine_reconciles_shut_the_others_out_and_no_turn_is_lost() -> None:
+async def test_urgent_and_routine_reconciles_do_not_starve_each_other_or_leak_slots() -> None:
     reconciles = Reconciles(ALWAYS_BUSY, "a", "deleted", "b", "lost", "lost too", "c")
     async with asyncio.timeout(30):
         assert await reconciles.begun.get() == "a"
@@ -37,7 +37,7 @@ async def test_neither_urgent_nor_routine_reconciles_shut_the_others_out_and_no_
     await cancel_and_wait(*reconciles.tasks.values())
 
 
-async def test_a_change_of_a_network_that_is_healthy_waits_for_none_that_are_lost() -> None:
+async def test_changed_network_does_not_wait_behind_unhealthy_networks() -> None:
     reconciles = Reconciles(ALWAYS_BUSY, "lost", "lost too", "changed")
     reconciles.urgency |= {"lost": Urgency.UNHEALTHY, "lost too": Urgency.UNHEALTHY, "changed": Urgency.CHANGED}
     async with asyncio.timeout(30):
@@ -45,14 +45,14 @@ async def test_a_change_of_a_network_that_is_healthy_waits_for_none_that_are_los
     await cancel_and_wait(*reconciles.tasks.values())
 
 
-async def test_reconciles_that_only_wait_keep_no_other_waiting() -> None:
+async def test_more_reconciles_start_while_the_event_loop_is_idle() -> None:
     reconciles = Reconciles(ALWAYS_IDLE, "a", "b", "c")
     async with asyncio.timeout(30):
         assert [await reconciles.begun.get() for _ in range(3)] == ["a", "b", "c"]
     await cancel_and_wait(*reconciles.tasks.values())
 
 
-async def test_reconciles_that_wait_for_the_api_server_are_joined_by_no_more() -> None:
+async def test_no_extra_reconcile_starts_while_the_api_server_is_busy() -> None:
     begun_when_asked: list[int] = []
 
     def is_api_busy() -> bool:

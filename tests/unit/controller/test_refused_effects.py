@@ -24,8 +24,8 @@ from ccf_operator.kube.errors import Conflict, Forbidden, KubeError
 from ccf_operator.render.node_spec import NotRenderable
 from unit.domain import given
 
-MAKE, LABEL = CreateNode("a"), LabelPod("a", "uid-a", (("traffic", "true"),))
-NO = Forbidden("no", status=403)
+CREATE, LABEL = CreateNode("a"), LabelPod("a", "uid-a", (("traffic", "true"),))
+FORBIDDEN = Forbidden("no", status=403)
 
 
 @dataclass
@@ -51,21 +51,23 @@ def refuse(
     urgent: bool = False,
     observation: Observation = OBSERVATION,
 ) -> None:
-    refusals.refuse(refusal(effect, NO, observation, passing=passing), dependencies(effect, observation), urgent=urgent)
+    refusals.refuse(
+        refusal(effect, FORBIDDEN, observation, passing=passing), dependencies(effect, observation), urgent=urgent
+    )
 
 
-def pauses(
+def retry_delays(
     refusals: RefusedEffects, clock: Clock, *, passing: bool = False, urgent: bool = False, tries: int = 8
 ) -> list[float]:
-    """Seconds until each next try."""
+    """Return the delay in seconds before each retry."""
     found = []
     for _ in range(tries):
-        refuse(refusals, MAKE, passing=passing, urgent=urgent)
+        refuse(refusals, CREATE, passing=passing, urgent=urgent)
         pause = refusals.next_due()
         assert pause is not None
         found.append(pause)
         clock.now += pause
-        assert refusals.is_due(MAKE, dependencies(MAKE, OBSERVATION))
+        assert refusals.is_due(CREATE, dependencies(CREATE, OBSERVATION))
     return found
 
 
@@ -78,29 +80,27 @@ def pauses(
     ],
     ids=["refused", "refused during an attempt", "may pass"],
 )
-def test_what_was_refused_is_tried_again_with_growing_pauses(
-    passing: bool, urgent: bool, expected: list[float]
-) -> None:
+def test_refused_effect_is_retried_with_exponential_backoff(passing: bool, urgent: bool, expected: list[float]) -> None:
     clock = Clock()
-    assert pauses(RefusedEffects(clock), clock, passing=passing, urgent=urgent) == expected
+    assert retry_delays(RefusedEffects(clock), clock, passing=passing, urgent=urgent) == expected
 
 
-def test_before_its_time_it_is_not_tried() -> None:
+def test_refused_effect_is_not_retried_before_its_delay_ends() -> None:
     clock = Clock()
     refusals = RefusedEffects(clock)
-    refuse(refusals, MAKE)
+    refuse(refusals, CREATE)
     clock.now = 0.9
-    assert not refusals.is_due(MAKE, dependencies(MAKE, OBSERVATION))
+    assert not refusals.is_due(CREATE, dependencies(CREATE, OBSERVATION))
     assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
 
 
 @pytest.mark.parametrize(
     ("effect", "changed"),
     [
-        (MAKE, {"generation": 2}),
-        (MAKE, {"inputs": given.inputs("a file is missing")}),
-        (MAKE, {"pods": {"a": given.pod("a", labels={"x": "y"})}}),
-        (MAKE, {"status": given.status(attempt=given.attempt())}),
+        (CREATE, {"generation": 2}),
+        (CREATE, {"inputs": given.inputs("a file is missing")}),
+        (CREATE, {"pods": {"a": given.pod("a", labels={"x": "y"})}}),
+        (CREATE, {"status": given.status(attempt=given.attempt())}),
         (CreateClaim("v-a"), {"claims": {"v-a": given.claim("v-a", version="7")}}),
         (ExpandClaim("v-a", "uid-v-a", "2Gi"), {"claims": {"v-a": given.claim("v-a", version="7")}}),
         (DeleteRetiredNode("a", "0e"), {"pods": {"a": given.pod("a", ip="10.0.0.9")}}),
@@ -115,7 +115,9 @@ def test_before_its_time_it_is_not_tried() -> None:
         "the pod to query",
     ],
 )
-def test_it_is_tried_at_once_where_the_cause_may_be_gone(effect: Effect, changed: dict[str, object]) -> None:
+def test_refused_effect_is_retried_immediately_when_a_dependency_changes(
+    effect: Effect, changed: dict[str, object]
+) -> None:
     clock = Clock()
     refusals = RefusedEffects(clock)
     for _ in range(5):
@@ -126,7 +128,7 @@ def test_it_is_tried_at_once_where_the_cause_may_be_gone(effect: Effect, changed
     assert refusals.next_due() == 1.0
 
 
-def test_what_an_effect_writes_is_a_cause_too() -> None:
+def test_refused_effect_is_retried_immediately_when_its_content_changes() -> None:
     refusals = RefusedEffects(Clock())
     refuse(refusals, LABEL)
     other = replace(LABEL, labels=(("traffic", None),))
@@ -136,27 +138,27 @@ def test_what_an_effect_writes_is_a_cause_too() -> None:
     assert [one.effect for one in refusals.standing] == [other]
 
 
-def test_others_of_its_kind_are_tried_at_once_when_one_is_done() -> None:
+def test_success_makes_refused_effects_of_the_same_kind_due_immediately() -> None:
     refusals = RefusedEffects(Clock())
-    for effect in (MAKE, CreateNode("b"), LABEL):
+    for effect in (CREATE, CreateNode("b"), LABEL):
         refuse(refusals, effect)
-    refusals.done(MAKE)
+    refusals.done(CREATE)
     assert [one.effect for one in refusals.standing] == [CreateNode("b"), LABEL]
     assert refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
     assert not refusals.is_due(LABEL, dependencies(LABEL, OBSERVATION))
 
 
-def test_one_that_changed_nothing_says_nothing_about_the_others() -> None:
+def test_forgetting_an_effect_does_not_make_other_refused_effects_due() -> None:
     refusals = RefusedEffects(Clock())
-    for effect in (MAKE, CreateNode("b")):
+    for effect in (CREATE, CreateNode("b")):
         refuse(refusals, effect)
-    refusals.forget(MAKE)
+    refusals.forget(CREATE)
     assert not refusals.is_due(CreateNode("b"), dependencies(CreateNode("b"), OBSERVATION))
 
 
-def test_what_is_not_asked_for_any_more_is_forgotten() -> None:
+def test_refusal_is_forgotten_when_the_effect_is_no_longer_planned() -> None:
     refusals = RefusedEffects(Clock())
-    refuse(refusals, MAKE)
+    refuse(refusals, CREATE)
     refuse(refusals, ApplyTrustedBudget(1))
     refusals.keep([ApplyTrustedBudget(2)])
     assert [one.effect for one in refusals.standing] == [ApplyTrustedBudget(1)]
@@ -165,11 +167,11 @@ def test_what_is_not_asked_for_any_more_is_forgotten() -> None:
     assert refusals.next_due() is None
 
 
-def test_it_is_known_since_when_and_why_now() -> None:
+def test_repeated_refusal_keeps_the_first_time_and_the_latest_reason() -> None:
     refusals = RefusedEffects(Clock())
-    refuse(refusals, MAKE)
+    refuse(refusals, CREATE)
     later = observation_with(now=given.at(60))
-    refusals.refuse(refusal(MAKE, Conflict("taken", status=409), later, passing=True), None, urgent=False)
+    refusals.refuse(refusal(CREATE, Conflict("taken", status=409), later, passing=True), None, urgent=False)
     assert [(one.since, one.reason) for one in refusals.standing] == [(given.START, "Conflict")]
 
 
@@ -178,7 +180,7 @@ def test_it_is_known_since_when_and_why_now() -> None:
     [PublishEvent("Lost", "", given.START), AcknowledgeState("a", "0e", "token")],
     ids=["an event", "a signature"],
 )
-def test_what_has_a_pace_of_its_own_is_left_alone(effect: Effect) -> None:
+def test_events_and_signatures_are_exempt_from_backoff(effect: Effect) -> None:
     refusals = RefusedEffects(Clock())
     refuse(refusals, effect)
     refusals.keep([effect])
@@ -187,7 +189,7 @@ def test_what_has_a_pace_of_its_own_is_left_alone(effect: Effect) -> None:
     assert refusals.is_due(effect, dependencies(effect, OBSERVATION))
 
 
-def about(kind: str) -> KubeError:
+def forbidden_for(kind: str) -> KubeError:
     error = Forbidden("no", status=403)
     error.about = kind
     return error
@@ -196,15 +198,21 @@ def about(kind: str) -> KubeError:
 @pytest.mark.parametrize(
     ("effect", "error", "expected"),
     [
-        (MAKE, NO, (ObstacleSource.API_SERVER, "Pod a", "Forbidden")),
-        (MAKE, about("ConfigMap a"), (ObstacleSource.API_SERVER, "ConfigMap a", "Forbidden")),
-        (CreateClaim("v"), NO, (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden")),
-        (MAKE, NotRenderable("nothing to start from"), (ObstacleSource.API_SERVER, "Pod a", "NotRenderable")),
+        (CREATE, FORBIDDEN, (ObstacleSource.API_SERVER, "Pod a", "Forbidden")),
+        (CREATE, forbidden_for("ConfigMap a"), (ObstacleSource.API_SERVER, "ConfigMap a", "Forbidden")),
+        (CreateClaim("v"), FORBIDDEN, (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden")),
+        (CREATE, NotRenderable("nothing to start from"), (ObstacleSource.API_SERVER, "Pod a", "NotRenderable")),
         (DeleteRetiredNode("a", "0e"), RemoveRefused("no"), (ObstacleSource.CCF, "Pod a", "Refused")),
-        (CreateVolumeSnapshot("s", "v", None), NO, (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden")),
-        (ApplyTrustedBudget(1), NO, (ObstacleSource.API_SERVER, "CCFNetwork bank", "Forbidden")),
+        (
+            CreateVolumeSnapshot("s", "v", None),
+            FORBIDDEN,
+            (ObstacleSource.API_SERVER, "PersistentVolumeClaim v", "Forbidden"),
+        ),
+        (ApplyTrustedBudget(1), FORBIDDEN, (ObstacleSource.API_SERVER, "CCFNetwork bank", "Forbidden")),
     ],
 )
-def test_who_has_refused_what(effect: Effect, error: Exception, expected: tuple[ObstacleSource, str, str]) -> None:
+def test_refusal_names_its_source_object_and_reason(
+    effect: Effect, error: Exception, expected: tuple[ObstacleSource, str, str]
+) -> None:
     found = refusal(effect, error, OBSERVATION, passing=False)
     assert (found.source, found.about, found.reason) == expected

@@ -1,4 +1,4 @@
-"""What can wait leaves an API server alone that has asked for it."""
+"""Background work respects the API server's Retry-After header."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from unit.controller.api_server import Answer, ApiServer
 
 
 @asynccontextmanager
-async def rights(gateway: Gateway) -> AsyncIterator[None]:
+async def role_binding_work(gateway: Gateway) -> AsyncIterator[None]:
     running = asyncio.create_task(RoleBindingFinalizers(gateway, "binding", ("default",)).run())
     yield
     await cancel_and_wait(running)
 
 
 @asynccontextmanager
-async def orphans(gateway: Gateway) -> AsyncIterator[None]:
+async def orphaned_pod_work(gateway: Gateway) -> AsyncIterator[None]:
     pods = OrphanedPods(gateway)
     pods.network_gone("default", "bank")
     metadata = {"namespace": "default", "name": "a", "uid": "a", "labels": {labels.NETWORK: "bank"}}
@@ -34,8 +34,8 @@ async def orphans(gateway: Gateway) -> AsyncIterator[None]:
     await pods.close()
 
 
-@pytest.mark.parametrize("work", [rights, orphans])
-async def test_after_a_429_the_lease_is_asked_for_and_nothing_that_can_wait(
+@pytest.mark.parametrize("work", [role_binding_work, orphaned_pod_work])
+async def test_lease_requests_continue_after_a_429_while_background_work_waits(
     work: Callable[[Gateway], AbstractAsyncContextManager[None]],
 ) -> None:
     codes: list[int] = []
@@ -44,6 +44,6 @@ async def test_after_a_429_the_lease_is_asked_for_and_nothing_that_can_wait(
     with pytest.raises(Unavailable):
         await gateway.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"namespace": "a", "name": "b"}})
     async with work(gateway):
-        # A task, so that those of the work run first; this server answers without a pause.
+        # Use a task so that the background tasks run first. This server responds without yielding.
         await asyncio.create_task(gateway.get_lease("default", "leader"))
     assert codes == [429, 404]

@@ -1,4 +1,4 @@
-"""Settings: what is missing or makes no sense is named."""
+"""Tests loading the settings. An error names the setting that is missing or invalid."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from ccf_operator.controller.replicas.sharding import Shard
 from ccf_operator.controller.settings import BadSettings, Settings, load
 
-LEAST = {"CCF_OPERATOR_IMAGE": "operator:1"}
+REQUIRED = {"CCF_OPERATOR_IMAGE": "operator:1"}
 
 
 def settings_of(variables: dict[str, str], *arguments: str) -> Settings:
@@ -18,8 +18,8 @@ def settings_of(variables: dict[str, str], *arguments: str) -> Settings:
         return load(arguments)
 
 
-def test_the_image_suffices() -> None:
-    settings = settings_of(LEAST)
+def test_only_the_image_is_required() -> None:
+    settings = settings_of(REQUIRED)
 
     assert settings.image == "operator:1"
     assert settings.namespaces == ()
@@ -31,13 +31,13 @@ def test_the_image_suffices() -> None:
 def test_a_blank_variable_counts_as_absent() -> None:
     blank = {"CCF_OPERATOR_SHARD": "", "CCF_OPERATOR_HEALTH_PORT": " ", "CCF_OPERATOR_POD_LABELS": ""}
 
-    assert settings_of({**LEAST, **blank}) == settings_of(LEAST)
+    assert settings_of({**REQUIRED, **blank}) == settings_of(REQUIRED)
 
 
-def test_everything_can_be_set() -> None:
+def test_settings_are_read_from_environment_variables() -> None:
     settings = settings_of(
         {
-            **LEAST,
+            **REQUIRED,
             "CCF_OPERATOR_WATCH_NAMESPACES": " money, ,bank,money",
             "CCF_OPERATOR_ROLE_BINDING": "operator-networks",
             "CCF_OPERATOR_CLUSTER_DOMAIN": "cluster.example.",
@@ -63,13 +63,13 @@ def test_everything_can_be_set() -> None:
 
 
 @pytest.mark.parametrize("variables", [{}, {"CCF_OPERATOR_SHARD": "0/2"}])
-def test_the_command_line_says_which_shard(variables: dict[str, str]) -> None:
-    assert settings_of({**LEAST, **variables}, "--shard", "2/3").shard == Shard(2, 3)
+def test_shard_flag_overrides_the_environment(variables: dict[str, str]) -> None:
+    assert settings_of({**REQUIRED, **variables}, "--shard", "2/3").shard == Shard(2, 3)
 
 
-def test_a_shard_on_the_command_line_that_makes_no_sense_is_named(capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_shard_flag_is_named_in_the_error(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
-        settings_of(LEAST, "--shard", "2/2")
+        settings_of(REQUIRED, "--shard", "2/2")
     error = capsys.readouterr().err.splitlines()[-1]
     assert "--shard" in error
     assert "INDEX/COUNT" in error
@@ -89,9 +89,9 @@ def test_a_shard_on_the_command_line_that_makes_no_sense_is_named(capsys: pytest
         ("CCF_OPERATOR_SHARD", "2/2"),
         ("CCF_OPERATOR_HEALTH_PORT", "http"),
         ("CCF_OPERATOR_POD_LABELS", "operator"),
-        ("CCF_OPERATOR_POD_LABELS", "app=operator"),  # in no namespace
+        ("CCF_OPERATOR_POD_LABELS", "app=operator"),  # Invalid without POD_NAMESPACE.
     ],
 )
-def test_what_makes_no_sense_is_named(name: str, value: str) -> None:
+def test_invalid_variable_is_named_in_the_error(name: str, value: str) -> None:
     with pytest.raises(BadSettings, match=name):
-        settings_of({**LEAST, name: value})
+        settings_of({**REQUIRED, name: value})

@@ -11,7 +11,7 @@ from ccf_operator.model import names
 
 
 class Stages:
-    """Each says how often it was asked; one that is not to answer does not until it is let."""
+    """Stage containers that report their request count as progress. They respond only while `answering` is set."""
 
     def __init__(self) -> None:
         self.asked: dict[str, int] = {}
@@ -27,37 +27,37 @@ class Stages:
         return ReadProgress(self.asked[host], 10) if host != "dumb" else None
 
 
-async def heard(stages: Stages) -> None:
-    """Until one more has answered and may be asked again."""
+async def wait_for_response(stages: Stages) -> None:
+    """Wait until one more container has responded and can be polled again."""
     await stages.told.wait()
     stages.told.clear()
     for _ in range(3):
         await asyncio.sleep(0)
 
 
-async def test_a_pass_shows_what_was_said_last_and_has_them_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_poller_returns_the_latest_progress_and_polls_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stage_poller, "AGAIN_SECONDS", 0)
     stages = Stages()
     poller = StagePoller(stages)
     assert poller.latest({"a": "1"}) == {}
-    await heard(stages)
+    await wait_for_response(stages)
     assert poller.latest({"a": "1"}) == {"a": ReadProgress(1, 10)}
-    await heard(stages)
+    await wait_for_response(stages)
     assert poller.latest({"a": "1"}) == {"a": ReadProgress(2, 10)}
 
 
-async def test_one_that_does_not_answer_keeps_nobody_waiting_and_is_shown_as_it_was() -> None:
+async def test_unresponsive_stage_does_not_block_and_keeps_its_last_progress() -> None:
     stages = Stages()
     poller = StagePoller(stages)
     poller.latest({"a": "1", "d": "dumb"})
-    await heard(stages)
+    await wait_for_response(stages)
     stages.answering.clear()
     assert poller.latest({"a": "1", "d": "dumb"}) == {"a": ReadProgress(1, 10)}
     assert poller.latest({}) == {}
     assert poller.latest({"a": "1"}) == {}, "what another pod said at this address is forgotten"
 
 
-async def test_nobody_is_asked_where_no_stage_runs() -> None:
+async def test_no_request_is_sent_when_no_stage_is_running() -> None:
     stages = Stages()
     assert StagePoller(stages).latest({}) == {}
     await asyncio.sleep(0)

@@ -6,7 +6,7 @@ from typing import Any
 from ccf_operator.controller.replicas.standby import Standby
 
 
-def test_who_takes_over_sees_what_exists_as_it_is_by_then_and_all_that_follows() -> None:
+def test_takeover_replays_the_latest_state_of_existing_objects_and_forwards_later_events() -> None:
     standby, seen = Standby(), []
 
     def handler(event: Mapping[str, Any]) -> None:

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.controller.networks.wake_event import WakeEvent
 
 
-def test_what_happens_again_has_waited_since_it_happened_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_time_is_measured_from_the_first_of_several_wakeups(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 100.0
     monkeypatch.setattr(time, "monotonic", lambda: now)
     event = WakeEvent()

@@ -79,7 +79,7 @@ async def serve(
     context.load_cert_chain(pem)
     served = Served(0, node_id(der))
 
-    async def talk(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         served.connections += 1
         try:
             while True:
@@ -105,7 +105,7 @@ async def serve(
         finally:
             writer.close()
 
-    server = await asyncio.start_server(talk, host, 0, ssl=context)
+    server = await asyncio.start_server(handle_connection, host, 0, ssl=context)
     served.port = server.sockets[0].getsockname()[1]
     try:
         yield served

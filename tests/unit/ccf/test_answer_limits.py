@@ -1,4 +1,4 @@
-"""Every client of a node stops reading an answer that is past its limit."""
+"""Every node client stops reading a response that exceeds its size limit."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ async def test_the_plugin_explains_a_rejected_answer(headers, content: bytes, wo
     assert str(failed.value) == wording
 
 
-async def test_error_details_of_another_shape_are_ignored() -> None:
+async def test_malformed_error_details_are_ignored() -> None:
     with pytest.raises(GovernanceError) as refused:
         await client_of(httpx.Response(400, json={"error": {"code": "Bad", "details": 1}})).get("/gov/service/info")
     assert refused.value.code == "Bad"
@@ -80,7 +80,7 @@ def test_the_operator_rejects_deep_json() -> None:
         Response(200, b"[" * 300 + b"]" * 300).json()
 
 
-async def test_the_operator_reads_more_of_governance_than_of_a_node(tmp_path) -> None:
+async def test_governance_responses_have_a_higher_size_limit_than_node_responses(tmp_path) -> None:
     body = json.dumps("x" * NODE_ANSWER.maximum).encode()
     chunked = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n" % (len(body), body)
     async with serve(tmp_path, lambda path, _own: (200, body) if path == ACTIONS else chunked) as served:
@@ -110,9 +110,9 @@ async def test_stage_gets_no_file_from_a_malformed_answer(tmp_path, sent: bytes,
     arguments = {"piece": ("/d/f", 0, 10), "find": ("/d",), "offer": ("/d/f", 1)}[question]
     async with serve(tmp_path, lambda _path, _own: b"HTTP/1.1 " + sent) as served:
         with closing(NodeFiles(f"127.0.0.1:{served.port}", AMPLE, None)) as node:
-            asked = asyncio.to_thread(getattr(node, question), *arguments)
+            request = asyncio.to_thread(getattr(node, question), *arguments)
             if expected is None:
-                assert await asked is None
+                assert await request is None
             else:
                 with pytest.raises(FileUnavailable, match=expected):
-                    await asked
+                    await request

@@ -26,5 +26,5 @@ def virtual(host_data: object) -> str:
         pytest.param("Created join node", None, id="not logged"),
     ],
 )
-def test_what_a_node_has_logged(output: str, attested: Attested | None) -> None:
+def test_attestation_is_parsed_only_from_a_valid_log_line(output: str, attested: Attested | None) -> None:
     assert attested_in(output) == attested

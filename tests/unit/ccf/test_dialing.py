@@ -66,7 +66,7 @@ def dial(backend):
     "outcomes",
     [("accept",), ("drop", "drop", "accept"), ("drop", "refuse", "accept"), ("late", "refuse", "release and drop")],
 )
-async def test_the_first_connection_is_used_and_the_other_attempts_end(outcomes):
+async def test_first_connection_is_used_and_other_attempts_are_cancelled(outcomes):
     backend = Scripted(*outcomes)
     stream = await dial(backend)
     assert (backend.streams, stream.is_closed, backend.pending) == ([stream], False, 0)
@@ -86,7 +86,7 @@ async def test_the_error_of_the_first_attempt_is_raised():
     assert backend.pending == 0
 
 
-async def test_a_cancellation_ends_every_attempt():
+async def test_cancellation_stops_every_attempt():
     backend = Scripted("drop", "release and drop")
     task = asyncio.create_task(PersistentBackend(backend).connect_tcp("127.0.0.1", 1))
     await asyncio.wait_for(backend.released.wait(), 10)

@@ -26,7 +26,7 @@ def as_json(level: str, text: str) -> str:
     return json.dumps({**where, "level": level, "msg": text}, separators=(",", ":"))
 
 
-CUT = logged("info", "Created join node")[40:]
+TRUNCATED_LINE = logged("info", "Created join node")[40:]
 TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fatal_error_msg:1968599046> of size 258")
 
 
@@ -35,7 +35,7 @@ TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fata
     [
         pytest.param(
             (
-                CUT,
+                TRUNCATED_LINE,
                 logged("info", "Ready"),
                 logged("fail", REFUSED),
                 logged("fail", UNPARSED),
@@ -56,14 +56,14 @@ TO_HOST = logged("fail", "Exception while processing message <AdminMessage::fata
             (UNPARSED, REFUSED),
             id="a log in JSON",
         ),
-        pytest.param((CUT, logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,), id="a full disk"),
+        pytest.param((TRUNCATED_LINE, logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,), id="a full disk"),
         pytest.param((logged("info", "Ready"), *THROWN), THROWN, id="an exception that says why"),
         pytest.param(("sh: 1: a | b: not found",), ("sh: 1: a | b: not found",), id="no log of CCF"),
         pytest.param(ABORTED, ABORTED, id="nothing better"),
         pytest.param((), (), id="nothing"),
     ],
 )
-def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]) -> None:
+def test_failure_summary_ends_with_the_cause(output: tuple[str, ...], failure: tuple[str, ...]) -> None:
     assert failure_in("\n".join(output)) == "\n".join(failure)
 
 
@@ -78,13 +78,15 @@ def test_the_reason_comes_last(output: tuple[str, ...], failure: tuple[str, ...]
         ("Could not read the UVM endorsements", None),
     ],
 )
-def test_what_was_refused_of_an_attestation(said: str, refused: RefusedAttestation | None) -> None:
+def test_attestation_refusal_is_classified_from_the_error_message(
+    said: str, refused: RefusedAttestation | None
+) -> None:
     assert refused_attestation(said) is refused
 
 
 ENVIRONMENT = logged("info", f"Environment: {json.dumps({'HOME': '/', 'PATH': '/bin'}, indent=2)}\n")
 PEM = "-----BEGIN CERTIFICATE-----\nMIIBsTCCATegAwIBAgIQ\n-----END CERTIFICATE-----\n"
-OF_SEVERAL_LINES = {
+MULTILINE_RECORDS = {
     "its environment": ENVIRONMENT,
     "the end of its environment": ENVIRONMENT[ENVIRONMENT.index("OME") :],
     "its configuration": logged("info", 'Configuration file /config/config.json:\n{\n  "worker_threads": 1\n}\n'),
@@ -96,7 +98,7 @@ PID_FILE = "PID file node.pid already exists. Exiting."
 NOT_CREATED = ("Create response is error: 500 INTERNAL_SERVER_ERROR", '{"error":{"code":"InternalError"}}')
 NOT_PARSED = (THROWN[0], "  what():  Error validating JSON schema: {", '  "type": 1', "}")
 PANIC = ("thread 'main' panicked", "   0: main")
-LAST_WORDS = {
+FINAL_OUTPUTS = {
     "a fatal record": ((logged("fatal", PID_FILE),), (PID_FILE,)),
     "a failure of two lines": ((logged("fail", "\n".join(NOT_CREATED)), logged("info", "Stopping")), NOT_CREATED),
     "a full disk": ((logged("fail", NOT_APPENDED), *ABORTED), (NOT_APPENDED,)),
@@ -110,15 +112,15 @@ LAST_WORDS = {
 }
 
 
-@pytest.mark.parametrize("last_words", LAST_WORDS)
-@pytest.mark.parametrize("before", OF_SEVERAL_LINES)
-def test_later_lines_of_a_record_are_no_last_words(before: str, last_words: str) -> None:
-    output, failure = LAST_WORDS[last_words]
-    assert failure_in("\n".join((OF_SEVERAL_LINES[before], *output))) == "\n".join(failure)
+@pytest.mark.parametrize("last_words", FINAL_OUTPUTS)
+@pytest.mark.parametrize("before", MULTILINE_RECORDS)
+def test_continuation_lines_of_an_earlier_record_are_not_reported_as_the_failure(before: str, last_words: str) -> None:
+    output, failure = FINAL_OUTPUTS[last_words]
+    assert failure_in("\n".join((MULTILINE_RECORDS[before], *output))) == "\n".join(failure)
 
 
 @pytest.mark.parametrize(("level", "kept"), [("info", ()), ("fail", ("Not found:", "HOME=/"))])
-def test_whatever_they_look_like_they_do_not_bury_a_later_failure(level: str, kept: tuple[str, ...]) -> None:
+def test_continuation_lines_do_not_hide_a_later_failure(level: str, kept: tuple[str, ...]) -> None:
     output = logged(level, "Not found:\nHOME=/"), logged("fatal", PID_FILE)
     assert failure_in("\n".join(output)) == "\n".join((*kept, PID_FILE))
 
@@ -140,4 +142,4 @@ STACK = "Stack trace:\n" + "".join(f"  #{n}: ccf::tasks::run() at CCF/src/tasks/
     ],
 )
 def test_a_stack_trace_does_not_hide_why_a_task_failed(output: tuple[str, ...]) -> None:
-    assert failure_in("\n".join((CUT, logged("info", "Ready"), *output))) == TASK_FAILED
+    assert failure_in("\n".join((TRUNCATED_LINE, logged("info", "Ready"), *output))) == TASK_FAILED

@@ -1,4 +1,4 @@
-"""One connection to a node, against answers that are not as they should be."""
+"""Tests how a connection to a node handles malformed and unusual responses."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ def connection_to(served: Served) -> closing[NodeConnection]:
 @pytest.mark.parametrize(
     "sent", [b"", b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n{}", b"HTTP/1.1 200 OK\r\ncont", b"SSH-2.0\r\n"]
 )
-async def test_what_is_no_whole_answer_is_a_failure(tmp_path: Path, sent: bytes) -> None:
+async def test_incomplete_or_non_http_response_is_a_connection_failure(tmp_path: Path, sent: bytes) -> None:
     async with serve(tmp_path, lambda _path, _own: sent) as served:
         with connection_to(served) as connection, pytest.raises(CONNECTION_FAILURES):
             await connection.get("/node/state")
 
 
-async def test_an_answer_in_chunks_is_put_together(tmp_path: Path) -> None:
+async def test_chunked_response_is_reassembled(tmp_path: Path) -> None:
     sent = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n[1\r\n3\r\n,2]\r\n0\r\n\r\n"
     async with serve(tmp_path, lambda _path, _own: sent) as served:
         with connection_to(served) as connection:
             assert (await connection.get("/node/state")).json() == [1, 2]
 
 
-async def test_a_request_that_was_given_up_takes_its_connection_along(tmp_path: Path) -> None:
+async def test_cancelled_request_closes_its_connection(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({"/never": None, "/next": (200, b"2")})) as served:
         with connection_to(served) as connection:
             await connection.open()
@@ -43,7 +43,7 @@ async def test_a_request_that_was_given_up_takes_its_connection_along(tmp_path: 
             assert await connection.get("/next") == (200, b"2")
 
 
-async def test_an_impostor_is_sent_nothing_however_often_it_is_asked(tmp_path: Path) -> None:
+async def test_no_request_is_sent_to_a_node_with_the_wrong_id_even_on_retry(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({})) as served:
         with closing(NodeConnection("127.0.0.1", served.port, PeerIdentity("ab" * 32))) as connection:
             for _ in range(2):
@@ -52,7 +52,7 @@ async def test_an_impostor_is_sent_nothing_however_often_it_is_asked(tmp_path: P
         assert served.received == b""
 
 
-async def test_an_id_that_a_node_has_told_stays_within_the_path(tmp_path: Path) -> None:
+async def test_unsafe_characters_in_a_request_path_are_percent_encoded(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({})) as served:
         with connection_to(served) as connection:
             await connection.get("/proposals/a b\nc?api-version=1")

@@ -22,7 +22,7 @@ MOMENTS = sorted(
 
 
 @pytest.mark.parametrize(("moment", "node"), MOMENTS)
-async def test_every_recorded_moment_is_understood_without_a_problem(tmp_path: Path, moment: str, node: str) -> None:
+async def test_poll_succeeds_for_every_recorded_node_state(tmp_path: Path, moment: str, node: str) -> None:
     def answer(path: str, own: str) -> Answer:
         return recorded_answers(moment, node, own)[path]
 
@@ -46,7 +46,7 @@ async def test_every_recorded_moment_is_understood_without_a_problem(tmp_path: P
         assert served.connections == 1
 
 
-async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
+async def test_no_request_is_sent_to_a_node_with_the_wrong_id(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, own: (200, STATE % own.encode())) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id="ab" * 32)
         assert (answers.impostor, answers.reached, answers.state) == (True, False, None)
@@ -55,14 +55,14 @@ async def test_an_impostor_is_sent_nothing(tmp_path: Path) -> None:
         assert served.received == b""
 
 
-async def test_the_expected_node_is_asked(tmp_path: Path) -> None:
+async def test_node_with_the_expected_id_is_queried(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, own: (200, STATE % own.encode())) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=served.node_id)
         assert (answers.impostor, answers.reached) == (False, True)
         assert answers.state is not None
 
 
-async def test_a_node_that_claims_another_id_than_it_proved_is_not_believed(tmp_path: Path) -> None:
+async def test_state_with_a_node_id_that_differs_from_the_certificate_is_rejected(tmp_path: Path) -> None:
     async with serve(tmp_path, from_table({"/node/state": (200, STATE % b"ef" * 32)})) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None)
         assert answers.node_id == served.node_id
@@ -70,7 +70,7 @@ async def test_a_node_that_claims_another_id_than_it_proved_is_not_believed(tmp_
         assert "/node/state" in answers.problem
 
 
-async def test_what_was_obtained_before_a_hang_is_kept(tmp_path: Path) -> None:
+async def test_partial_results_are_kept_after_a_timeout(tmp_path: Path) -> None:
     def answer(path: str, own: str) -> Answer | None:
         return {"/node/state": (200, STATE % own.encode()), "/node/network": (404, b"")}.get(path)
 
@@ -81,7 +81,7 @@ async def test_what_was_obtained_before_a_hang_is_kept(tmp_path: Path) -> None:
         assert "2 s" in answers.problem
 
 
-async def test_a_view_change_in_the_middle_costs_a_connection_and_no_answer(tmp_path: Path) -> None:
+async def test_view_change_during_a_poll_causes_a_retry_on_a_new_connection(tmp_path: Path) -> None:
     lost = [(500, b'{"error":{"code":"SessionConsistencyLost"}}')]
 
     def answer(path: str, own: str) -> Answer:
@@ -96,7 +96,7 @@ async def test_a_view_change_in_the_middle_costs_a_connection_and_no_answer(tmp_
 
 
 @pytest.mark.parametrize("body", [b"<html>", b"[" * 100_000, b"{}", b"\xff\xfe", b'{"transaction_id":7}'])
-async def test_one_bad_answer_spoils_only_itself(tmp_path: Path, body: bytes) -> None:
+async def test_malformed_response_does_not_affect_other_endpoints(tmp_path: Path, body: bytes) -> None:
     table: dict[str, Answer | None] = {"/node/commit": (200, body), "/node/ready/app": (204, b"")}
     async with serve(tmp_path, from_table(table)) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None)
@@ -105,14 +105,14 @@ async def test_one_bad_answer_spoils_only_itself(tmp_path: Path, body: bytes) ->
         assert answers.ready_app is True
 
 
-async def test_an_endless_answer_is_cut_off(tmp_path: Path, wording) -> None:
+async def test_oversized_response_is_rejected(tmp_path: Path, wording) -> None:
     async with serve(tmp_path, from_table({"/node/version": (200, b"x" * 5_000_000)})) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
         assert answers.version is None
         assert answers.problem == wording
 
 
-async def test_nobody_there() -> None:
+async def test_closed_port_is_reported_as_unreachable() -> None:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         answers = await ask("127.0.0.1", bound.getsockname()[1], expected_node_id=None)
@@ -120,7 +120,7 @@ async def test_nobody_there() -> None:
     assert answers.problem
 
 
-async def test_a_peer_that_never_shakes_hands_costs_the_timeout_and_no_more() -> None:
+async def test_poll_times_out_when_the_tls_handshake_stalls() -> None:
     server = await asyncio.start_server(lambda _r, _w: None, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     async with asyncio.timeout(5):
@@ -141,20 +141,22 @@ async def test_a_peer_that_refuses_tls_is_unreachable() -> None:
 
 
 @pytest.mark.parametrize(("status", "body"), [(200, b"true"), (404, b"No such node")])
-async def test_a_row_is_removed_or_was_gone(tmp_path: Path, status: int, body: bytes) -> None:
+async def test_node_removal_succeeds_if_the_row_is_deleted_or_already_absent(
+    tmp_path: Path, status: int, body: bytes
+) -> None:
     async with serve(tmp_path, lambda _path, _own: (status, body)) as served:
         await remove_row("127.0.0.1", served.port, served.node_id, "cd" * 32)
         assert served.received.startswith(b"DELETE /node/network/nodes/" + b"cd" * 32)
 
 
-async def test_an_interface_that_makes_no_snapshots(tmp_path: Path) -> None:
+async def test_snapshot_request_is_refused_when_the_interface_lacks_the_endpoint(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, _own: (404, b"")) as served:
         with pytest.raises(SnapshotRefused, match="404"):
             await create_snapshot("127.0.0.1", served.port, served.node_id)
         assert served.received.startswith(b"POST /node/snapshot:create")
 
 
-async def test_a_row_that_must_stay(tmp_path: Path) -> None:
+async def test_removal_of_a_node_that_is_not_fully_retired_is_refused(tmp_path: Path) -> None:
     async with serve(tmp_path, lambda _path, _own: (400, b"Node is not completely retired")) as served:
         with pytest.raises(RemoveRefused, match="not completely retired"):
             await remove_row("127.0.0.1", served.port, served.node_id, "cd" * 32)

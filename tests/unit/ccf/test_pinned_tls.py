@@ -16,7 +16,7 @@ LONG_AGO = datetime(2001, 1, 1, tzinfo=UTC)
 
 
 def issue(subject: str, key: ec.EllipticCurvePrivateKey, issuer: str, by: ec.EllipticCurvePrivateKey) -> bytes:
-    """A certificate that expired long ago, DER."""
+    """Return a DER certificate that expired long ago."""
     name = [x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, text)]) for text in (subject, issuer)]
     builder = x509.CertificateBuilder().subject_name(name[0]).issuer_name(name[1]).public_key(key.public_key())
     builder = builder.serial_number(1).not_valid_before(LONG_AGO).not_valid_after(LONG_AGO + timedelta(days=1))
@@ -37,7 +37,7 @@ def test_an_endorsed_node_is_admitted_though_all_certificates_have_expired() -> 
     EndorsedPeer(pem(issue("CCF Service", service, "CCF Service", service)), node_id(certificate)).admit(certificate)
 
 
-def test_the_right_node_endorsed_by_another_service_of_the_same_name_is_not() -> None:
+def test_node_endorsed_by_another_service_with_the_same_name_is_rejected() -> None:
     service, other, node = key(), key(), key()
     certificate = issue("node", node, "CCF Service", other)
     peer = EndorsedPeer(pem(issue("CCF Service", service, "CCF Service", service)), node_id(certificate))
@@ -45,7 +45,7 @@ def test_the_right_node_endorsed_by_another_service_of_the_same_name_is_not() ->
         peer.admit(certificate)
 
 
-def test_another_node_of_the_same_service_is_not() -> None:
+def test_unexpected_node_of_the_same_service_is_rejected() -> None:
     service, node, other = key(), key(), key()
     expected = node_id(issue("node", node, "CCF Service", service))
     peer = EndorsedPeer(pem(issue("CCF Service", service, "CCF Service", service)), expected)
@@ -53,7 +53,7 @@ def test_another_node_of_the_same_service_is_not() -> None:
         peer.admit(issue("node", other, "CCF Service", service))
 
 
-def test_a_peer_without_a_certificate_is_not() -> None:
+def test_peer_without_a_certificate_is_rejected() -> None:
     service = key()
     with pytest.raises(BadCertificate):
         EndorsedPeer(pem(issue("s", service, "s", service)), "ab").admit(None)

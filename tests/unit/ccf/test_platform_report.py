@@ -33,14 +33,14 @@ async def poll(tmp_path, report, state=b"PartOfNetwork", **options):
         ((404, b'{"format":"AMD_SEV_SNP_v1"}'), None),
     ],
 )
-async def test_the_format_names_the_platform(tmp_path, report, platform):
+async def test_platform_is_derived_from_the_report_format(tmp_path, report, platform):
     answers, was_requested = await poll(tmp_path, report, with_platform=True)
     assert (answers.platform, was_requested) == (platform, True)
     assert "quotes" not in answers.problem
 
 
 @pytest.mark.parametrize("options", [{}, {"state": b"Pending", "with_platform": True}])
-async def test_the_report_is_not_requested_unless_it_is_wanted_and_can_exist(tmp_path, options):
+async def test_report_is_not_requested_by_default_or_from_a_pending_node(tmp_path, options):
     answers, was_requested = await poll(tmp_path, (200, b'{"format":"Insecure_Virtual"}'), **options)
     assert (answers.platform, was_requested) == (None, False)
 

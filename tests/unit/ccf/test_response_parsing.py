@@ -42,7 +42,7 @@ def test_every_recorded_answer_parses(path: str) -> None:
 
 @pytest.mark.parametrize("path", PARSERS)
 @pytest.mark.parametrize("body", [None, [], "text", 7, {}, {"nodes": 3, "details": [], "node_id": 1}])
-def test_other_shapes_are_unreadable(path: str, body: object) -> None:
+def test_response_with_the_wrong_structure_is_unreadable(path: str, body: object) -> None:
     with pytest.raises(response_parsing.Unreadable):
         PARSERS[path](body)
 
@@ -50,7 +50,7 @@ def test_other_shapes_are_unreadable(path: str, body: object) -> None:
 @pytest.mark.parametrize(
     ("node", "recovered"), [("recover_from_most_complete", TxID(4, 126)), ("recover_from_lagging", TxID(4, 95))]
 )
-def test_candidates_that_have_read_their_ledgers(node: str, recovered: TxID) -> None:
+def test_recovered_txid_is_parsed_from_a_candidate_that_has_read_its_ledger(node: str, recovered: TxID) -> None:
     (body,) = recorded("/node/network", "recover node has read its public ledger", node)
     network = response_parsing.parse_network(body)
     assert (network.service_status, network.recovery_count) == ("Recovering", 1)
@@ -60,7 +60,7 @@ def test_candidates_that_have_read_their_ledgers(node: str, recovered: TxID) -> 
 
 
 @pytest.mark.parametrize("count", [-1, 2**63])
-def test_a_count_that_no_status_could_keep_is_unreadable(count: int) -> None:
+def test_counter_outside_the_range_of_the_status_is_unreadable(count: int) -> None:
     (state, *_), (network, *_) = recorded("/node/state"), recorded("/node/network")
     assert isinstance(state, dict)
     assert isinstance(network, dict)
@@ -79,7 +79,7 @@ def test_a_service_without_quorum_names_no_primary() -> None:
     assert [len(config.nodes) for config in consensus.configs] == [3]
 
 
-def test_the_primary_acknowledges_each_peer() -> None:
+def test_primary_reports_an_acknowledgement_from_each_peer() -> None:
     leaders = [
         c
         for c in map(response_parsing.parse_consensus, recorded("/node/consensus", "service Open, three nodes"))
@@ -96,7 +96,7 @@ def test_a_configuration_needs_no_reconfiguration_id() -> None:
     assert (config.seqno, config.nodes) == (7, {"a"})
 
 
-def test_what_ccf_may_leave_out() -> None:
+def test_responses_parse_with_and_without_optional_fields() -> None:
     state = {"node_id": "ab", "state": "Pending", "last_signed_seqno": 0, "startup_seqno": 0}
     assert response_parsing.parse_state(state).recovery_target_seqno is None
     reading = {**state, "state": "ReadingPrivateLedger", "recovery_target_seqno": 3948, "last_recovered_seqno": 800}
@@ -109,7 +109,7 @@ def test_what_ccf_may_leave_out() -> None:
 
 
 @pytest.mark.parametrize("text", ["2", "a.b", "2.-1", "", "2.3.4"])
-def test_a_commit_that_is_no_transaction_id(text: str) -> None:
+def test_commit_with_an_invalid_txid_is_unreadable(text: str) -> None:
     with pytest.raises(response_parsing.Unreadable):
         response_parsing.parse_commit({"transaction_id": text})
 

@@ -76,7 +76,7 @@ async def test_a_real_node_reports_no_unknown_value(tmp_path, moment):
     [(BUSY, 503, "TooManyPendingTransactions"), ((404, b""), 404, ""), ((200, b"<html>"), 200, ""), (b"", None, "")],
     ids=["error", "not found", "unreadable", "connection closed"],
 )
-async def test_an_answer_over_http_becomes_an_obstacle(tmp_path, answer, status, code):
+async def test_unusable_response_becomes_an_obstacle_when_it_persists(tmp_path, answer, status, code):
     polled = await poll(tmp_path, {"/node/version": answer})
     observation = opened().observe()
     node = min(observation.answers)
@@ -111,8 +111,8 @@ async def test_the_governance_reader_names_the_endpoint(tmp_path, answer, status
         return answer if path.startswith("/gov/service/info") else (200, b'{"value": []}')
 
     async with serve(tmp_path, node) as served:
-        said = await ask_governance("127.0.0.1", served.port, expected_node_id=served.node_id, timeout=20)
-    assert codes(said.unusable) == [("GET /gov/service/info", status, code)]
+        result = await ask_governance("127.0.0.1", served.port, expected_node_id=served.node_id, timeout=20)
+    assert codes(result.unusable) == [("GET /gov/service/info", status, code)]
 
 
 async def test_a_404_does_not_remove_a_row_that_is_still_listed(tmp_path):
@@ -123,7 +123,7 @@ async def test_a_404_does_not_remove_a_row_that_is_still_listed(tmp_path):
     assert codes([refused.value.answer]) == [("DELETE /node/network/nodes/cd", 404, "")]
 
 
-async def test_a_refused_snapshot_carries_the_answer(tmp_path):
+async def test_snapshot_refusal_includes_the_response(tmp_path):
     async with serve(tmp_path, lambda *_: BUSY) as served:
         with pytest.raises(SnapshotRefused) as refused:
             await create_snapshot("127.0.0.1", served.port, served.node_id, timeout=20)

@@ -39,24 +39,24 @@ NAMES = {"ab" * 32: "bank-0"}
         pytest.param({"name": "remove_node", "args": "text"}, ['remove_node "text"'], id="text as arguments"),
     ],
 )
-def test_actions_in_words(action: Action, facts: list[str], wording) -> None:
-    said = describe_action(action, NAMES)
-    assert all(fact in said for fact in facts)
-    assert said == wording
+def test_action_description_includes_its_arguments(action: Action, facts: list[str], wording) -> None:
+    description = describe_action(action, NAMES)
+    assert all(fact in description for fact in facts)
+    assert description == wording
 
 
 def test_a_new_member_is_described_with_or_without_a_recovery_share(wording) -> None:
     with_share, without = (describe_action(gov_api.set_member(A, key), NAMES) for key in ("key", None))
     assert with_share != without
-    assert [re.sub("[0-9a-f]{8,}", "<id>", said) for said in (with_share, without)] == wording
+    assert [re.sub("[0-9a-f]{8,}", "<id>", description) for description in (with_share, without)] == wording
 
 
 def nested(depth: int) -> list[object]:
-    """Lists in lists."""
-    made: list[object] = []
+    """Return a list that is nested `depth` levels deep."""
+    value: list[object] = []
     for _ in range(depth):
-        made = [made]
-    return made
+        value = [value]
+    return value
 
 
 @pytest.mark.parametrize(
@@ -69,16 +69,16 @@ def nested(depth: int) -> list[object]:
     ],
     ids=lambda action: action["name"],
 )
-def test_whatever_a_member_has_signed_can_be_told(action: Action) -> None:
+def test_action_with_malformed_arguments_is_described_by_its_name(action: Action) -> None:
     assert describe_action(action, {}).startswith(action["name"])
 
 
-def test_an_opening_names_the_keys() -> None:
-    said = describe_action(gov_api.transition_service_to_open(A, B), {})
-    assert key_fingerprint(A)[:8] in said
-    assert key_fingerprint(B)[:8] in said
+def test_opening_description_includes_both_service_keys() -> None:
+    description = describe_action(gov_api.transition_service_to_open(A, B), {})
+    assert key_fingerprint(A)[:8] in description
+    assert key_fingerprint(B)[:8] in description
 
 
 @pytest.mark.parametrize("named", [None, "", "no certificate", 7, nested(5000), {"PEM": A}])
-def test_what_is_no_certificate_has_no_key(named: object) -> None:
+def test_invalid_certificate_value_yields_no_key(named: object) -> None:
     assert key_in(named) is None

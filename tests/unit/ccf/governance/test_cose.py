@@ -28,7 +28,9 @@ HEADER: dict[str, Value] = {"text": "väl", "bytes": b"\x00", "small": 3, "negat
     ids=lambda one: getattr(one, "name", None),
 )
 @pytest.mark.parametrize("size", [0, 23, 24, 255, 256, 70_000])
-def test_a_published_library_verifies_and_reads_it(curve: ec.EllipticCurve, name: type, size: int) -> None:
+def test_independent_cose_library_verifies_and_decodes_a_signed_message(
+    curve: ec.EllipticCurve, name: type, size: int
+) -> None:
     key = ec.generate_private_key(curve)
     raw = sign1(b"x" * size, key, b"key id", HEADER)
     message = Sign1Message.decode(raw)
@@ -45,20 +47,20 @@ def test_a_published_library_verifies_and_reads_it(curve: ec.EllipticCurve, name
 
 
 @pytest.mark.parametrize("curve", [ec.SECP256R1(), ec.SECP384R1(), ec.SECP521R1()], ids=lambda curve: curve.name)
-def test_a_key_whose_numbers_begin_with_zeros_signs(curve: ec.EllipticCurve) -> None:
+def test_key_with_leading_zeros_produces_a_valid_signature(curve: ec.EllipticCurve) -> None:
     keys = (ec.derive_private_key(number, curve) for number in count(1))
     key = next(it for it in keys if it.public_key().public_numbers().x.bit_length() <= curve.key_size - 8)
     signed = read_sign1(sign1(b"payload", key, b"key id", HEADER))
     assert is_signed_by(key.public_key(), to_sign(b"payload", key.public_key(), b"key id", HEADER), signed.signature)
 
 
-def test_a_curve_ccf_does_not_take() -> None:
+def test_signing_with_an_unsupported_curve_is_refused() -> None:
     with pytest.raises(ValueError, match="secp256k1"):
         sign1(b"", ec.generate_private_key(ec.SECP256K1()), b"", {})
 
 
 @pytest.mark.parametrize("curve", [ec.SECP256R1(), ec.SECP384R1(), ec.SECP521R1()], ids=lambda curve: curve.name)
-def test_a_signature_made_elsewhere_makes_the_same_kind_of_message(curve: ec.EllipticCurve) -> None:
+def test_external_signature_is_assembled_into_the_same_message_format(curve: ec.EllipticCurve) -> None:
     key = ec.generate_private_key(curve)
     message = to_sign(b"payload", key.public_key(), b"key id", HEADER)
     der = key.sign(message.sig_structure, ec.ECDSA(digest_of(key.public_key())))
@@ -67,11 +69,11 @@ def test_a_signature_made_elsewhere_makes_the_same_kind_of_message(curve: ec.Ell
     assert to_raw_signature(signature, key.public_key()) == signature
     decoded = Sign1Message.decode(assemble(message, signature))
     assert (decoded.payload, decoded.signature) == (b"payload", signature)
-    at_once = sign1(b"payload", key, b"key id", HEADER)
-    assert assemble(message, at_once[-len(signature) :]) == at_once
+    signed_locally = sign1(b"payload", key, b"key id", HEADER)
+    assert assemble(message, signed_locally[-len(signature) :]) == signed_locally
 
 
-def test_signatures_of_another_key_another_message_or_another_length_are_not_ones() -> None:
+def test_signature_with_the_wrong_key_message_or_length_is_rejected() -> None:
     key, other = ec.generate_private_key(ec.SECP384R1()), ec.generate_private_key(ec.SECP384R1())
     message = to_sign(b"payload", key.public_key(), b"key id", HEADER)
     der = other.sign(message.sig_structure, ec.ECDSA(digest_of(key.public_key())))

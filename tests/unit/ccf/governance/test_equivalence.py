@@ -12,31 +12,31 @@ from ccf_operator.ccf.governance.gov_api import (
 )
 
 
-def test_order_and_the_time_of_signing_make_no_other_proposal() -> None:
+def test_equivalence_ignores_action_order_and_validity_start() -> None:
     today = [remove_node("a"), transition_node_to_trusted("b", "260101000000Z")]
     tomorrow = [transition_node_to_trusted("b", "260102000000Z"), remove_node("a")]
     assert are_equivalent(today, tomorrow)
 
 
-def test_for_how_long_a_node_is_trusted_does() -> None:
+def test_trust_proposals_with_different_validity_periods_are_not_equivalent() -> None:
     always, for_a_day = transition_node_to_trusted("b", "260101000000Z"), transition_node_to_trusted("b", "now", 1)
     assert not are_equivalent([always], [for_a_day])
 
 
-def test_another_node_or_action_does() -> None:
+def test_proposals_with_different_nodes_or_actions_are_not_equivalent() -> None:
     assert not are_equivalent([remove_node("a")], [remove_node("b")])
     assert not are_equivalent([remove_node("a")], [remove_node("a"), remove_node("b")])
     trusted, renewed = transition_node_to_trusted("a", "now"), set_node_certificate_validity("a", "now")
     assert not are_equivalent([trusted], [renewed])
 
 
-def test_a_renewal_for_another_time_is_another() -> None:
+def test_renewals_with_different_validity_periods_are_not_equivalent() -> None:
     assert not are_equivalent(
         [set_node_certificate_validity("a", "now", 30)], [set_node_certificate_validity("a", "now", 90)]
     )
 
 
-def test_a_line_break_at_the_end_of_a_certificate_is_none_of_its_text() -> None:
+def test_equivalence_ignores_a_trailing_newline_in_a_certificate() -> None:
     assert are_equivalent([transition_service_to_open("PEM\n", "OLD")], [transition_service_to_open("PEM", "OLD\n")])
     assert not are_equivalent([transition_service_to_open("PEM", "OLD")], [transition_service_to_open("PEM")])
 
@@ -47,7 +47,7 @@ def test_actions_without_arguments_are_compared_by_name() -> None:
     assert are_equivalent([], [])
 
 
-def test_arguments_of_any_shape_are_compared_or_differ() -> None:
+def test_malformed_arguments_compare_as_different_without_an_exception() -> None:
     deep: Any = []
     for _ in range(100_000):
         deep = [deep]

@@ -26,8 +26,8 @@ OPERATOR = generate_operator_member("operator")
 NAME = "n0.example"
 
 
-class Served:
-    """A single node behind TLS; it signs what it has at the third question for a transaction's fate."""
+class NodeServer:
+    """Serves a single node over TLS. The node signs its ledger on every third query for a transaction's status."""
 
     def __init__(self, node: SingleNode) -> None:
         self.node = node
@@ -38,7 +38,7 @@ class Served:
 
     async def answer(self, request: http1.Request) -> http1.Response:
         if request.path == "/node/tx":
-            return self._fate(parse_qs(request.query)["transaction_id"][0])
+            return self._transaction_status(parse_qs(request.query)["transaction_id"][0])
         asked = Request(request.method, request.path, request.query, request.headers, request.body)
         response = self.node.request(asked)
         headers = dict(response.headers)
@@ -46,7 +46,7 @@ class Served:
             headers["x-ms-ccf-transaction-id"] = str(self.node.store.current)
         return http1.Response(response.status, response.body, headers)
 
-    def _fate(self, wanted: str) -> http1.Response:
+    def _transaction_status(self, wanted: str) -> http1.Response:
         self.asked += 1
         if self.asked % 3 == 0 and self.commits:
             self.node.sign()
@@ -60,11 +60,11 @@ class Served:
 
 
 @asynccontextmanager
-async def serving(node: SingleNode) -> AsyncIterator[tuple[Served, GovernanceClient]]:
-    """The node on loopback, and a client of it that trusts its service."""
+async def serving(node: SingleNode) -> AsyncIterator[tuple[NodeServer, GovernanceClient]]:
+    """Serve the node on loopback, and yield the server with a client that trusts its service."""
     csr = signing_request(node.node_key, "CN=CCF Node", (f"dNSName:{NAME}",))
     certificate = endorse(csr, node.service_key, node.service_certificate, VALIDITY)
-    served = Served(node)
+    served = NodeServer(node)
     context = tls.server_context(certificate.encode(), node.node_key.private_pem)
     server = await asyncio.start_server(served.serve, "127.0.0.1", 0, ssl=context)
     served.port = server.sockets[0].getsockname()[1]
@@ -80,7 +80,7 @@ def _node(threshold: int = 1) -> SingleNode:
     return SingleNode([*MEMBERS, OPERATOR], threshold=threshold)
 
 
-def test_a_member_shows_no_key() -> None:
+def test_member_repr_shows_only_the_member_id() -> None:
     assert repr(MEMBERS[0]) == f"Member({MEMBERS[0].member_id})"
     assert MEMBERS[0].member_id.encode() == ccf.cose.cert_fingerprint(MEMBERS[0].certificate_pem)
 
@@ -109,8 +109,10 @@ def test_a_member_shows_no_key() -> None:
     ],
     ids=["proposal", "ballot", "ack"],
 )
-def test_messages_say_what_they_are(message: gov_api.Message, kind: str, payload: object, path: str) -> None:
-    header, content = _opened(message.body)
+def test_signed_message_has_the_expected_path_header_and_payload(
+    message: gov_api.Message, kind: str, payload: object, path: str
+) -> None:
+    header, content = _decode(message.body)
     assert message.path == f"{path}?api-version=2024-07-01"
     assert json.loads(content or b"") == payload
     assert header["ccf.gov.msg.type"] == kind
@@ -118,8 +120,8 @@ def test_messages_say_what_they_are(message: gov_api.Message, kind: str, payload
     assert header.get("ccf.gov.msg.proposal_id") == ("cd" if kind == "ballot" else None)
 
 
-def _opened(raw: bytes) -> tuple[dict[str, object], bytes | None]:
-    """The text-labelled protected header and the payload, as a published library reads them."""
+def _decode(raw: bytes) -> tuple[dict[str, object], bytes | None]:
+    """Decode a message with an independent library. Return the protected headers with text labels, and the payload."""
     message = Sign1Message.decode(raw)
     return {label: value for label, value in message.phdr.items() if isinstance(label, str)}, message.payload
 
@@ -171,7 +173,7 @@ async def test_members_recover_a_service() -> None:
             await client.submit_share(MEMBERS[2])
 
 
-async def test_a_refusal_says_why() -> None:
+async def test_refusal_reports_the_request_status_code_and_message() -> None:
     async with serving(_node()) as (_, client):
         with pytest.raises(GovernanceError) as caught:
             await client.propose(MEMBERS[0], [gov_api.trigger_snapshot()])
@@ -187,7 +189,7 @@ async def test_every_request_has_its_own_connection() -> None:
         assert served.connections == 3
 
 
-async def test_what_is_never_committed() -> None:
+async def test_waiting_for_commit_fails_for_an_invalid_or_pending_transaction() -> None:
     async with serving(_node()) as (served, client):
         with pytest.raises(NotCommitted, match="Invalid"):
             await client.wait_for_commit("1.1", timeout=30)
@@ -196,7 +198,7 @@ async def test_what_is_never_committed() -> None:
             await client.wait_for_commit("2.9", timeout=2)
 
 
-async def test_only_the_trusted_service_is_spoken_to() -> None:
+async def test_client_rejects_an_untrusted_service_or_a_wrong_server_name() -> None:
     stranger = _node()
     async with serving(_node()) as (served, client):
         assert (await client.get("/gov/service/info"))["status"] == "Opening"
@@ -207,7 +209,7 @@ async def test_only_the_trusted_service_is_spoken_to() -> None:
                 assert caught.value.status == 0
 
 
-def test_actions_leave_out_what_is_not_given() -> None:
+def test_actions_omit_unset_arguments() -> None:
     assert gov_api.set_member("PEM")["args"] == {"cert": "PEM"}
     assert gov_api.transition_node_to_trusted("ab", "t")["args"] == {"node_id": "ab", "valid_from": "t"}
     assert gov_api.certificate_time(0) == "700101000000Z"

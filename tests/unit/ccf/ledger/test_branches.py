@@ -1,4 +1,4 @@
-"""Generations of one volume whose files overlap: of one branch, in other files, or of a branch that was not chosen."""
+"""Surveys generations with overlapping files: the same branch split differently, or an abandoned branch."""
 
 from __future__ import annotations
 
@@ -45,7 +45,9 @@ def volume(tmp_path: Path) -> Volume:
         "joined from the last snapshot",
     ],
 )
-def test_what_both_generations_hold(volume: Volume, newer: Newer, names: set[str], found: tuple[str, int]) -> None:
+def test_survey_of_two_generations_finds_the_last_signature_of_the_current_branch(
+    volume: Volume, newer: Newer, names: set[str], found: tuple[str, int]
+) -> None:
     newer(volume)
     assert {path.name for path in volume.new.iterdir()} == names
     surveyed = survey([volume.old, volume.new])
@@ -54,8 +56,10 @@ def test_what_both_generations_hold(volume: Volume, newer: Newer, names: set[str
 
 @pytest.mark.parametrize("up_to", [34, 25])
 @pytest.mark.parametrize(("old", "new"), [(MEGABYTE, 1), (1, MEGABYTE)], ids=["smaller files", "larger files"])
-def test_files_that_end_elsewhere(tmp_path: Path, old: int, new: int, up_to: int) -> None:
-    """The size of the files was changed between the two, and the joiner was killed, or not."""
+def test_generations_with_different_chunk_boundaries_form_a_sound_ledger(
+    tmp_path: Path, old: int, new: int, up_to: int
+) -> None:
+    """The chunk size changed between the generations. With `up_to=25`, the joiner was killed before it caught up."""
     volume = Volume(tmp_path, ends=(8, 30), chunk_size=old)
     volume.join(8, up_to, chunk_size=new)
     assert not {path.name for path in volume.new.iterdir()} & {path.name for path in volume.old.iterdir()}
@@ -63,8 +67,8 @@ def test_files_that_end_elsewhere(tmp_path: Path, old: int, new: int, up_to: int
     assert (found.sound, found.last_signed) == (True, TxID(2, 34 if old == 1 or up_to == 34 else 30))
 
 
-def test_links_to_files_of_a_lost_branch_are_left_out_too(volume: Volume) -> None:
-    """An earlier version linked all that was there."""
+def test_hard_links_to_files_of_an_abandoned_branch_are_ignored(volume: Volume) -> None:
+    """An earlier operator version linked every existing file."""
     volume.recover(8, closed=True)
     history = volume.root / "history"
     history.mkdir()
@@ -74,14 +78,14 @@ def test_links_to_files_of_a_lost_branch_are_left_out_too(volume: Volume) -> Non
     assert (found.sound, found.last_signed, found.recovery_count) == (True, TxID(4, 14), 1)
 
 
-def test_a_file_of_a_lost_branch_may_have_the_name_of_one_of_ours(volume: Volume) -> None:
+def test_newer_file_is_used_when_an_abandoned_branch_has_the_same_file_name(volume: Volume) -> None:
     volume.recover(8, closed=True, up_to=19)
     assert {path.name for path in volume.new.iterdir()} == {"ledger_9-19.committed"}
     found = survey([volume.old, volume.new])
     assert (found.sound, found.last_signed) == (True, TxID(4, 19))
 
 
-def test_a_file_that_the_newer_generation_has_lost_is_read_in_the_older_one(volume: Volume) -> None:
+def test_file_missing_from_the_newer_generation_is_read_from_the_older_one(volume: Volume) -> None:
     shutil.copytree(volume.old, volume.new)
     (volume.new / "ledger_9-19.committed").unlink()
     found = survey([volume.old, volume.new])
@@ -89,7 +93,7 @@ def test_a_file_that_the_newer_generation_has_lost_is_read_in_the_older_one(volu
 
 
 @pytest.mark.parametrize("damage", ["nothing is left of the newer one", "the older one does not read"])
-def test_where_it_cannot_be_told_the_ledger_is_not_sound(volume: Volume, damage: str, wording) -> None:
+def test_ledger_is_not_sound_when_damage_prevents_comparing_the_branches(volume: Volume, damage: str, wording) -> None:
     volume.recover(8, closed=False)
     if damage == "the older one does not read":
         (volume.old / "ledger_9-19.committed").write_bytes(bytes(8) + b"x" * 100)

@@ -34,7 +34,7 @@ def write_chunks(service: WrittenService, count: int) -> None:
 
 @pytest.fixture
 def service(tmp_path: Path) -> WrittenService:
-    """One whose ledger, in `ledger`, has seven committed files, and goes on."""
+    """Return a running service that has seven committed files in the directory `ledger`."""
     service = WrittenService(tmp_path / "ledger")
     service.create()
     service.nodes({"b": "Trusted"})
@@ -48,7 +48,7 @@ def ledger(tmp_path: Path) -> Lineage:
 
 
 def resumed(lineage: Lineage, verified: VerifiedLedger) -> tuple[Survey, list[str]]:
-    """A survey that goes on from what was verified, and the names of the files that it has read."""
+    """Resume a survey from `verified`. Return the result and the names of the files that were read."""
     read: list[str] = []
 
     def note(file: LedgerFile, offset: int) -> None:
@@ -59,7 +59,7 @@ def resumed(lineage: Lineage, verified: VerifiedLedger) -> tuple[Survey, list[st
 
 
 @pytest.mark.parametrize("more", [0, 1, 5])
-def test_only_what_came_after_the_last_survey_is_read_and_nothing_else_is_found(
+def test_resumed_survey_skips_verified_files_and_matches_a_full_survey(
     service: WrittenService, tmp_path: Path, more: int
 ) -> None:
     verified = load(dump(survey_lineage(ledger(tmp_path)).verified))
@@ -73,7 +73,7 @@ def test_only_what_came_after_the_last_survey_is_read_and_nothing_else_is_found(
 
 
 @pytest.mark.parametrize("name", ["damaged/intact", "lagging/n0"])
-def test_of_real_ledgers_the_same_is_found(name: str) -> None:
+def test_resumed_survey_of_a_real_ledger_matches_a_full_survey(name: str) -> None:
     lineage = read_lineage([LEDGERS / name / "ledger"])
     whole = survey_lineage(lineage)
     found, read = resumed(lineage, whole.verified)
@@ -81,7 +81,7 @@ def test_of_real_ledgers_the_same_is_found(name: str) -> None:
     assert len(read) < len(lineage.committed) + len(lineage.tail)
 
 
-def test_a_file_that_has_changed_is_read_again_and_all_after_it(service: WrittenService, tmp_path: Path) -> None:
+def test_changed_file_and_all_later_files_are_read_again(service: WrittenService, tmp_path: Path) -> None:
     lineage = ledger(tmp_path)
     verified = survey_lineage(lineage).verified
     third = lineage.committed[2].path
@@ -91,7 +91,7 @@ def test_a_file_that_has_changed_is_read_again_and_all_after_it(service: Written
     assert [file.path.name for file in lineage.committed][-5:] == read[-5:]
 
 
-def test_a_file_that_was_changed_in_place_is_read_again_though_nothing_outside_shows_it(
+def test_corrupted_file_is_read_again_although_its_metadata_is_unchanged(
     service: WrittenService, tmp_path: Path
 ) -> None:
     lineage = ledger(tmp_path)
@@ -116,7 +116,9 @@ MIB = 1 << 20
         pytest.param(SAMPLE, False, id="what is between the samples: the next whole reading notices that"),
     ],
 )
-def test_of_a_long_file_samples_are_looked_at(tmp_path: Path, offset: int, is_noticed: bool) -> None:
+def test_sample_digest_of_a_large_file_detects_changes_only_within_the_samples(
+    tmp_path: Path, offset: int, is_noticed: bool
+) -> None:
     path = tmp_path / "ledger_1-9.committed"
     path.write_bytes(bytes(MIB))
     before = digest_samples(path, MIB)
@@ -126,7 +128,7 @@ def test_of_a_long_file_samples_are_looked_at(tmp_path: Path, offset: int, is_no
 
 @pytest.mark.parametrize("sizes", [[50], [200_000] * 3, [50, 700_000, 50]], ids=["short", "long", "a long entry"])
 def test_a_survey_digests_each_byte_of_a_file_once(service: WrittenService, tmp_path: Path, sizes: list[int]) -> None:
-    """It goes back in a file for an entry that is longer than a block."""
+    """The survey seeks backwards in a file when an entry is longer than a block."""
     for size in sizes:
         service.write({"app.records": {b"key": os.urandom(size)}})
     service.sign(end_chunk=True)
@@ -135,8 +137,8 @@ def test_a_survey_digests_each_byte_of_a_file_once(service: WrittenService, tmp_
     assert noted == [digest_all_bytes(file.path, lambda _offset: None) for file in lineage.committed]
 
 
-def test_a_ledger_that_ends_earlier_is_gone_on_with_all_the_same(service: WrittenService, tmp_path: Path) -> None:
-    """As that of a joiner that starts from a snapshot: it is given the files up to there."""
+def test_survey_of_a_shorter_ledger_resumes_from_an_earlier_checkpoint(service: WrittenService, tmp_path: Path) -> None:
+    """A joiner that starts from a snapshot has such a ledger, because it receives only the files up to the snapshot."""
     verified = survey_lineage(ledger(tmp_path)).verified
     lineage = Lineage(ledger(tmp_path).committed[:5], ())
     found, read = resumed(lineage, verified)
@@ -144,8 +146,10 @@ def test_a_ledger_that_ends_earlier_is_gone_on_with_all_the_same(service: Writte
     assert len(read) < 5
 
 
-def test_a_checkpoint_of_another_ledger_proves_nothing(service: WrittenService, tmp_path: Path) -> None:
-    """Signatures are over the whole tree: what follows fits only the ledger that it belongs to."""
+def test_survey_resumed_from_a_checkpoint_of_another_ledger_is_not_sound(
+    service: WrittenService, tmp_path: Path
+) -> None:
+    """A signature covers the whole Merkle tree, so later entries verify only against their own ledger."""
     lineage = ledger(tmp_path)
     verified = survey_lineage(lineage).verified
     forged = [replace(one, peaks=tuple((height, bytes(32)) for height, _ in one.peaks)) for one in verified.checkpoints]
@@ -164,7 +168,7 @@ def test_damage_after_a_checkpoint_is_found(service: WrittenService, tmp_path: P
     assert not found.sound
 
 
-def test_what_is_behind_a_hole_is_not_verified(service: WrittenService, tmp_path: Path) -> None:
+def test_files_after_a_gap_are_not_recorded_as_verified(service: WrittenService, tmp_path: Path) -> None:
     lineage = ledger(tmp_path)
     lineage.committed[3].path.unlink()
     found = survey_lineage(ledger(tmp_path))
@@ -172,14 +176,14 @@ def test_what_is_behind_a_hole_is_not_verified(service: WrittenService, tmp_path
 
 
 @pytest.mark.parametrize("cut", [0, 10, 64, 65, -1])
-def test_what_was_not_written_whole_is_refused(service: WrittenService, tmp_path: Path, cut: int, wording) -> None:
+def test_truncated_checkpoint_file_is_refused(service: WrittenService, tmp_path: Path, cut: int, wording) -> None:
     content = dump(survey_lineage(ledger(tmp_path)).verified)
     with pytest.raises(ValueError) as refused:  # noqa: PT011
         load(content[:cut])
     assert str(refused.value) == wording
 
 
-def test_checkpoints_are_ever_farther_apart() -> None:
+def test_older_checkpoints_are_kept_at_increasing_intervals() -> None:
     every = [Checkpoint(files, TxID(2, files), (), {}, (), None, 0) for files in range(1, 101)]
     assert [one.files for one in spread(every)] == [36, 68, 84, 92, 96, 98, 99, 100]
     assert spread(spread(every)) == spread(every)

@@ -86,7 +86,7 @@ def test_a_signed_ledger_with_a_large_public_entry_is_sound(tmp_path, nodes) -> 
     assert file.digest == digest_all_bytes(tmp_path / file.name, lambda _offset: None)
 
 
-def test_an_oversized_checkpoint_counts_as_none(tmp_path) -> None:
+def test_oversized_checkpoint_file_is_ignored(tmp_path) -> None:
     sparse_file(tmp_path / "verified" / NAME, HUGE)
     code = """
 import sys

@@ -104,7 +104,7 @@ def damaged_versions(chunk: Chunk, random: Random) -> Iterator[tuple[str, bytes]
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.component
-def test_no_damage_before_a_valid_signature_is_sound(tmp_path: Path, seed: int) -> None:
+def test_damage_before_a_valid_signature_is_always_detected(tmp_path: Path, seed: int) -> None:
     random = Random(seed)
     chunk = random_chunk(tmp_path / "ledger", random, unsigned=seed % 2)
     versions = damaged_versions(chunk, random)
@@ -113,7 +113,7 @@ def test_no_damage_before_a_valid_signature_is_sound(tmp_path: Path, seed: int) 
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.component
-def test_no_prefix_of_the_writes_is_damage(tmp_path: Path, seed: int) -> None:
+def test_write_interrupted_at_any_offset_is_not_reported_as_damage(tmp_path: Path, seed: int) -> None:
     """After a power cut, the file can also have its final header, or zeros in place of the lost bytes."""
     random = Random(seed)
     chunk = random_chunk(tmp_path / "ledger", random)

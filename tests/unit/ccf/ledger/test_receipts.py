@@ -1,4 +1,4 @@
-"""Receipts of COSE, made as 7.0.0-dev12 and later make them, and read by the library that CCF ships too."""
+"""Verifies COSE receipts in the format of CCF 7.0.0-dev12 and later, and cross-checks with CCF's own library."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ Change = Callable[[dict[str, Any]], object]
 
 
 def receipt(change: Change = lambda _parts: None) -> bytes:
-    """A receipt that holds, unless some of its parts are changed after they were signed."""
+    """Return a receipt. It is valid unless `change` modifies its parts after signing."""
     evidence, write_set = f"ce:2.174:{'5e' * 32}", bytes(32)
     path: list[tuple[bool, bytes]] = [(True, b"\1" * 32), (False, b"\2" * 32)]
     root = sha256(write_set + sha256(evidence.encode()).digest() + CLAIMS).digest()
-    for on_left, beside in path:
-        root = sha256(beside + root if on_left else root + beside).digest()
+    for on_left, sibling in path:
+        root = sha256(sibling + root if on_left else root + sibling).digest()
     header = {1: -35, 4: key_fingerprint(SERVICE).encode(), 395: 2, 15: {6: 1}, "ccf.v1": {"txid": "2.176"}}
     protected = cbor2.dumps(header)
     signature = KEY.sign(ToSign(protected, root).sig_structure, ec.ECDSA(digest_of(KEY.public_key())))
@@ -48,7 +48,7 @@ def receipt(change: Change = lambda _parts: None) -> bytes:
     return encoded + bytes(parts["after"])
 
 
-def test_one_that_holds_is_taken_as_by_the_library_of_ccf() -> None:
+def test_valid_receipt_is_accepted_by_the_operator_and_the_ccf_library() -> None:
     ccf.cose.verify_receipt(receipt(), KEY.public_key(), CLAIMS)
     verify_receipt(receipt(), CLAIMS, SERVICE)
     verify_receipt(receipt(), CLAIMS, None)
@@ -69,7 +69,7 @@ def test_one_that_holds_is_taken_as_by_the_library_of_ccf() -> None:
     ],
     ids=["tag", "header", "payload", "more", "write set", "evidence", "claims", "path", "no path"],
 )
-def test_what_no_receipt_looks_like_is_refused_whoever_has_signed_it(change: Change) -> None:
+def test_malformed_receipt_is_refused_even_without_a_signature_check(change: Change) -> None:
     with pytest.raises(BadReceipt):
         verify_receipt(receipt(change), CLAIMS, None)
 
@@ -84,12 +84,12 @@ def test_what_no_receipt_looks_like_is_refused_whoever_has_signed_it(change: Cha
     ],
     ids=["signature", "no signature", "path", "write set"],
 )
-def test_what_the_service_has_not_signed_is_refused(change: Change) -> None:
+def test_receipt_with_an_invalid_signature_is_refused(change: Change) -> None:
     with pytest.raises(BadReceipt):
         verify_receipt(receipt(change), CLAIMS, SERVICE)
 
 
-def test_that_of_another_service_is_refused(wording) -> None:
+def test_receipt_from_another_service_is_refused(wording) -> None:
     with pytest.raises(BadReceipt) as refused:
         verify_receipt(receipt(), CLAIMS, certificate(ec.generate_private_key(ec.SECP384R1())))
     assert str(refused.value) == wording
@@ -101,7 +101,7 @@ def test_garbage_is_refused(garbage: bytes) -> None:
         verify_receipt(garbage, CLAIMS, None)
 
 
-def test_a_cut_off_one_is_refused() -> None:
+def test_truncated_receipt_is_refused() -> None:
     whole = receipt()
     for size in range(len(whole)):
         with pytest.raises(BadReceipt):

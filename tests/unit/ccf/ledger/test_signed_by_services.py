@@ -1,4 +1,4 @@
-"""Ledgers whose signatures are those of nodes (before 6.0), of nodes and of services, and of services alone."""
+"""Surveys ledgers that are signed by nodes (before CCF 6.0), by nodes and the service, or only by the service."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ MODES = pytest.mark.parametrize("mode", SignMode)
 Write = Callable[[WrittenService], object]
 
 
-def written(directory: Path, mode: SignMode) -> WrittenService:
-    """An open service whose ledger has three committed files with three signatures in each, and a tail with one."""
+def write_service(directory: Path, mode: SignMode) -> WrittenService:
+    """Write an open service: three committed files with three signatures each, and an open file with one."""
     service = WrittenService(directory, sign_mode=mode)
     service.create()
     service.open()
@@ -38,8 +38,8 @@ def written(directory: Path, mode: SignMode) -> WrittenService:
 
 
 @MODES
-def test_each_kind_of_signature_proves_a_ledger(tmp_path: Path, mode: SignMode) -> None:
-    service = written(tmp_path / "ledger", mode)
+def test_ledger_verifies_in_every_signing_mode(tmp_path: Path, mode: SignMode) -> None:
+    service = write_service(tmp_path / "ledger", mode)
     service.business(3)
     service.close()
     found = survey([tmp_path / "ledger"])
@@ -48,14 +48,14 @@ def test_each_kind_of_signature_proves_a_ledger(tmp_path: Path, mode: SignMode) 
 
 
 @MODES
-def test_damage_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode) -> None:
-    """Also where only the last signature of a file is verified at first."""
-    written(tmp_path / "ledger", mode).close()
+def test_damaged_committed_file_verifies_up_to_the_signature_before_the_damage(tmp_path: Path, mode: SignMode) -> None:
+    """This holds although the survey first verifies only the last signature of each file."""
+    write_service(tmp_path / "ledger", mode).close()
     second = tmp_path / "ledger" / "ledger_12-20.committed"
     content = bytearray(second.read_bytes())
     positions = int.from_bytes(content[:8], "little")
     after_15 = int.from_bytes(content[positions + 16 : positions + 20], "little")
-    content[after_15 - 1] ^= 1  # what the application wrote there
+    content[after_15 - 1] ^= 1  # a byte of application data
     second.write_bytes(content)
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 14), False)
@@ -64,9 +64,9 @@ def test_damage_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode)
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
-def test_no_flipped_bit_goes_unnoticed_though_no_node_signs(tmp_path: Path, data: st.DataObject) -> None:
+def test_flipped_bit_is_detected_in_a_cose_only_ledger(tmp_path: Path, data: st.DataObject) -> None:
     if not (tmp_path / "whole").exists():
-        written(tmp_path / "whole", SignMode.COSE_ONLY).close()
+        write_service(tmp_path / "whole", SignMode.COSE_ONLY).close()
     shutil.rmtree(tmp_path / "ledger", ignore_errors=True)
     shutil.copytree(tmp_path / "whole", tmp_path / "ledger")
     file = data.draw(st.sampled_from(sorted((tmp_path / "ledger").glob("*.committed"))))
@@ -89,10 +89,10 @@ def a_signature_is_of_another_entry(service: WrittenService) -> None:
 
 @pytest.mark.parametrize("mode", [SignMode.DUAL, SignMode.COSE_ONLY])
 @pytest.mark.parametrize("forge", [another_service_signs, a_signature_is_of_another_entry])
-def test_a_signature_that_is_not_the_services_own_here_proves_nothing(
+def test_signature_from_another_service_or_for_another_entry_is_damage(
     tmp_path: Path, mode: SignMode, forge: Write, wording
 ) -> None:
-    service = written(tmp_path / "ledger", mode)
+    service = write_service(tmp_path / "ledger", mode)
     service.business(2)
     forge(service)
     service.close()
@@ -104,11 +104,11 @@ def test_a_signature_that_is_not_the_services_own_here_proves_nothing(
 @MODES
 @pytest.mark.parametrize("end", [b"", b"\x01\x00\xff", b"no entry" * 20], ids=["whole", "torn", "garbage"])
 @pytest.mark.parametrize("forged", [0, 1, 2])
-def test_an_open_file_is_proven_up_to_its_last_signature_that_holds(
+def test_open_file_verifies_up_to_its_last_valid_signature(
     tmp_path: Path, mode: SignMode, end: bytes, forged: int
 ) -> None:
-    """However it ends, and though only its last signature is verified at first."""
-    service = written(tmp_path / "ledger", mode)
+    """This holds for any ending of the file, although the survey first verifies only the last signature."""
+    service = write_service(tmp_path / "ledger", mode)
     service.sign()
     service.signer = WrittenService(tmp_path / "other" / "ledger", sign_mode=mode).signer
     for _ in range(forged):
@@ -123,8 +123,10 @@ def test_an_open_file_is_proven_up_to_its_last_signature_that_holds(
 
 
 @MODES
-def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path, mode: SignMode, wording) -> None:
-    service = written(tmp_path / "ledger", mode)
+def test_damaged_open_file_verifies_up_to_the_signature_before_the_damage(
+    tmp_path: Path, mode: SignMode, wording
+) -> None:
+    service = write_service(tmp_path / "ledger", mode)
     service.write({"public:app.records": {b"key": b"as it was"}})
     service.sign()
     service.sign()
@@ -137,8 +139,8 @@ def test_damage_in_an_open_file_leaves_what_was_signed_before_it(tmp_path: Path,
     assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
-def test_a_last_signature_is_judged_by_the_nodes_that_there_were_then(tmp_path: Path) -> None:
-    service = written(tmp_path / "ledger", SignMode.DUAL)
+def test_signature_is_rejected_if_its_node_is_trusted_only_later(tmp_path: Path) -> None:
+    service = write_service(tmp_path / "ledger", SignMode.DUAL)
     stranger = WrittenService(tmp_path / "other" / "ledger")
     service.signer = stranger.signer._replace(service_key=service.signer.service_key)
     service.sign()
@@ -148,8 +150,8 @@ def test_a_last_signature_is_judged_by_the_nodes_that_there_were_then(tmp_path: 
     assert (found.last_signed, found.sound) == (TxID(2, 32), False)
 
 
-def test_a_network_may_go_over_to_signatures_of_the_service_alone(tmp_path: Path) -> None:
-    service = written(tmp_path / "ledger", SignMode.DUAL)
+def test_ledger_verifies_after_a_switch_to_cose_only_signatures(tmp_path: Path) -> None:
+    service = write_service(tmp_path / "ledger", SignMode.DUAL)
     service.signer = service.signer._replace(mode=SignMode.COSE_ONLY)
     service.business(2)
     service.sign(end_chunk=True)
@@ -161,8 +163,8 @@ def test_a_network_may_go_over_to_signatures_of_the_service_alone(tmp_path: Path
 
 
 def recovered(tmp_path: Path, mode: SignMode) -> tuple[WrittenService, ec.EllipticCurvePublicKey]:
-    """The recovery of a service, not open yet, and the key of the one before."""
-    first = written(tmp_path / "ledger", mode)
+    """Return a recovered service that is not open yet, and the key of the previous service."""
+    first = write_service(tmp_path / "ledger", mode)
     first.close()
     second = WrittenService(tmp_path / "ledger", sign_mode=mode)
     second.store.secrets = first.store.secrets
@@ -173,7 +175,9 @@ def recovered(tmp_path: Path, mode: SignMode) -> tuple[WrittenService, ec.Ellipt
 
 @MODES
 @pytest.mark.parametrize("checkpoint", [False, True])
-def test_services_are_followed_by_their_endorsements(tmp_path: Path, mode: SignMode, checkpoint: bool) -> None:
+def test_recovered_service_that_endorses_its_predecessor_verifies(
+    tmp_path: Path, mode: SignMode, checkpoint: bool
+) -> None:
     service, before = recovered(tmp_path, mode)
     verified = load(dump(survey([tmp_path / "ledger"]).verified))
     service.open(before)
@@ -185,7 +189,7 @@ def test_services_are_followed_by_their_endorsements(tmp_path: Path, mode: SignM
     assert (found.service_key, found.recovery_count, found.opened) == (service.service_key, 1, True)
 
 
-def test_a_service_that_follows_another_than_the_ledgers_is_none_of_it(tmp_path: Path, wording) -> None:
+def test_recovered_service_that_endorses_the_wrong_predecessor_is_damage(tmp_path: Path, wording) -> None:
     service, _ = recovered(tmp_path, SignMode.COSE_ONLY)
     service.open(ec.generate_private_key(ec.SECP384R1()).public_key())
     service.sign()

@@ -14,21 +14,21 @@ LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
 OWN = LEDGERS / "damaged" / "snapshots-of-intact"
 
 
-def test_the_ledger_of_a_real_node_proves_its_snapshots() -> None:
+def test_real_snapshots_verify_against_their_own_ledger() -> None:
     found = survey([LEDGERS / "damaged" / "intact" / "ledger"])
     snapshots = complete_snapshots([OWN])
     assert [one.seqno for one in snapshots] == [167, 42]
     assert all(is_proven(one, found) for one in snapshots)
 
 
-def test_another_ledger_proves_none_of_them() -> None:
+def test_snapshots_do_not_verify_against_another_ledger() -> None:
     found = survey([LEDGERS / "divergent" / "n0" / "ledger"])
     assert found.snapshots
     assert not any(is_proven(one, found) for one in complete_snapshots([OWN]))
 
 
-def test_evidence_after_the_last_signature_proves_nothing(tmp_path: Path) -> None:
-    """CCF recovers up to the last signature, so that such a snapshot could be of what it does not recover."""
+def test_snapshot_evidence_after_the_last_signature_is_ignored(tmp_path: Path) -> None:
+    """CCF recovers only up to the last signature, so such a snapshot could contain state that is not recovered."""
     shutil.copy(LEDGERS / "damaged" / "intact" / "ledger" / "ledger_1-42.committed", tmp_path)
     assert survey([tmp_path]).snapshots == {}
 
@@ -36,8 +36,8 @@ def test_evidence_after_the_last_signature_proves_nothing(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     "field", ["cert", "node_id", "signature", "write_set_digest", "commit_evidence", "claims_digest", "proof"]
 )
-def test_no_part_of_the_receipt_may_be_damaged(field: str, tmp_path: Path) -> None:
-    """A node ends that is given such a snapshot, however well the ledger proves the state."""
+def test_snapshot_with_any_damaged_receipt_field_does_not_verify(field: str, tmp_path: Path) -> None:
+    """A node exits if it starts from such a snapshot, even when the ledger proves the snapshot's state."""
     data = bytearray((OWN / "snapshot_167_174.committed").read_bytes())
     at = data.rindex(b'"%s":' % field.encode())
     data[data.index(b'"', at + len(field) + 3) + 90 if field == "cert" else at + len(field) + 40] ^= 1
@@ -47,7 +47,7 @@ def test_no_part_of_the_receipt_may_be_damaged(field: str, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("damage", ["a bit of the state", "the receipt", "all but the header", "everything"])
-def test_a_damaged_snapshot_is_found_before_a_node_is(damage: str, tmp_path: Path) -> None:
+def test_corrupted_or_truncated_snapshot_does_not_verify(damage: str, tmp_path: Path) -> None:
     data = bytearray((OWN / "snapshot_167_174.committed").read_bytes())
     if damage == "a bit of the state":
         data[len(data) // 3] ^= 1
@@ -58,7 +58,7 @@ def test_a_damaged_snapshot_is_found_before_a_node_is(damage: str, tmp_path: Pat
     assert not is_proven(snapshot, survey([LEDGERS / "damaged" / "intact" / "ledger"]))
 
 
-def test_what_is_not_complete_is_no_snapshot(tmp_path: Path) -> None:
+def test_incomplete_snapshots_and_other_files_are_not_listed(tmp_path: Path) -> None:
     for name in ("snapshot_167_174", "snapshot_167_174.committed.tmp", "ledger_1-42.committed"):
         (tmp_path / name).write_bytes(b"x")
     assert complete_snapshots([tmp_path, tmp_path / "absent"]) == []
@@ -82,11 +82,13 @@ def files(*names: str) -> list[LedgerFile]:
         ([], None),
     ],
 )
-def test_the_files_that_hold_a_ledger_up_to_a_snapshot_at_9(names: list[str], chain: list[int] | None) -> None:
+def test_chunks_up_to_a_snapshot_must_be_committed_contiguous_and_end_at_it(
+    names: list[str], chain: list[int] | None
+) -> None:
     found = chunks_up_to(files(*names), 9)
     assert (None if found is None else [one.last for one in found]) == chain
 
 
-def test_a_survey_without_evidence_proves_nothing() -> None:
+def test_snapshots_do_not_verify_without_evidence_in_the_ledger() -> None:
     found = replace(survey([LEDGERS / "damaged" / "intact" / "ledger"]), snapshots={})
     assert not any(is_proven(one, found) for one in complete_snapshots([OWN]))

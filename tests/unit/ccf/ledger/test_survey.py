@@ -18,10 +18,10 @@ from ccf_operator.model.txid import TxID, recovered_tx_id
 from unit.ccf.written_service import WrittenService
 
 LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
-WHOLE = ["damaged/intact", "damaged/no-tail", *(f"{s}/n{i}" for s in ("divergent", "lagging") for i in range(3))]
+INTACT = ["damaged/intact", "damaged/no-tail", *(f"{s}/n{i}" for s in ("divergent", "lagging") for i in range(3))]
 
 
-def real(name: str) -> Survey:
+def survey_fixture(name: str) -> Survey:
     return survey([LEDGERS / name / "ledger"])
 
 
@@ -30,9 +30,9 @@ def recovered_by_ccf(name: str) -> TxID:
     return recovered_tx_id(TxID.parse(facts["recovered"][Path(name).name]["current_service_create_txid"]))
 
 
-@pytest.mark.parametrize("name", WHOLE)
-def test_a_whole_ledger_reaches_what_ccf_recovered_from_it(name: str) -> None:
-    found = real(name)
+@pytest.mark.parametrize("name", INTACT)
+def test_survey_of_an_intact_ledger_ends_at_the_txid_that_ccf_recovered(name: str) -> None:
+    found = survey_fixture(name)
     assert (found.last_signed, found.sound, found.problems) == (recovered_by_ccf(name), True, ())
     assert found.recovery_count == 0
     assert found.opened
@@ -51,8 +51,8 @@ def test_a_whole_ledger_reaches_what_ccf_recovered_from_it(name: str) -> None:
         ("tail-zero-length", True, "ledger_168"),
     ],
 )
-def test_each_kind_of_damage_is_named(name: str, sound: bool, facts: str, wording) -> None:
-    found = real(f"damaged/{name}")
+def test_each_kind_of_damage_is_reported_with_its_file(name: str, sound: bool, facts: str, wording) -> None:
+    found = survey_fixture(f"damaged/{name}")
     assert found.sound is sound
     assert len(found.problems) == 1
     assert all(fact in found.problems[0] for fact in facts.split())
@@ -61,12 +61,12 @@ def test_each_kind_of_damage_is_named(name: str, sound: bool, facts: str, wordin
 
 
 @pytest.mark.parametrize("name", ["tail-truncated", "tail-zero-length", "committed-chunk-bits-flipped"])
-def test_damaged_ledgers_reach_what_ccf_recovered_from_them(name: str) -> None:
-    assert real(f"damaged/{name}").last_signed == recovered_by_ccf(f"damaged/{name}")
+def test_survey_of_a_damaged_ledger_ends_at_the_txid_that_ccf_recovered(name: str) -> None:
+    assert survey_fixture(f"damaged/{name}").last_signed == recovered_by_ccf(f"damaged/{name}")
 
 
-def verified_by_the_reader_of_ccf(name: str) -> tuple[str, str]:
-    """Last verified TxID and last entry, as the offline reader that CCF ships finds them before it gives up."""
+def read_with_ccf_library(name: str) -> tuple[str, str]:
+    """Return the last verified TxID and the last entry that CCF's offline reader reaches before any error."""
     validator = ccf.ledger.LedgerValidator()
     last = ""
     with suppress(ValueError, struct.error, ccf.ledger.InvalidRootException):
@@ -77,44 +77,44 @@ def verified_by_the_reader_of_ccf(name: str) -> tuple[str, str]:
     return f"{validator.last_verified_view}.{validator.last_verified_seqno}", last
 
 
-@pytest.mark.parametrize("name", [*WHOLE, "damaged/tail-truncated", "damaged/committed-chunk-bits-flipped"])
-def test_the_reader_of_ccf_verifies_as_far(name: str) -> None:
-    verified, _ = verified_by_the_reader_of_ccf(name)
-    assert str(real(name).last_signed) == verified
+@pytest.mark.parametrize("name", [*INTACT, "damaged/tail-truncated", "damaged/committed-chunk-bits-flipped"])
+def test_last_signed_txid_matches_the_ccf_library(name: str) -> None:
+    verified, _ = read_with_ccf_library(name)
+    assert str(survey_fixture(name).last_signed) == verified
 
 
-@pytest.mark.parametrize("name", WHOLE)
-def test_the_reader_of_ccf_reads_as_far(name: str) -> None:
-    _, last = verified_by_the_reader_of_ccf(name)
-    assert str(real(name).last_entry) == last
+@pytest.mark.parametrize("name", INTACT)
+def test_last_entry_matches_the_ccf_library(name: str) -> None:
+    _, last = read_with_ccf_library(name)
+    assert str(survey_fixture(name).last_entry) == last
 
 
-def test_the_fork_with_the_greater_seqno_is_the_older_view() -> None:
-    isolated, majority = real("divergent/n0"), real("divergent/n1")
+def test_fork_with_an_older_view_ranks_lower_despite_a_higher_seqno() -> None:
+    isolated, majority = survey_fixture("divergent/n0"), survey_fixture("divergent/n1")
     assert isolated.last_signed is not None
     assert majority.last_signed is not None
     assert isolated.last_signed.seqno > majority.last_signed.seqno
     assert isolated.last_signed < majority.last_signed
 
 
-def test_an_empty_directory_holds_nothing(tmp_path: Path) -> None:
+def test_empty_directory_is_a_sound_empty_ledger(tmp_path: Path) -> None:
     found = survey([tmp_path])
     assert (found.last_signed, found.last_entry, found.committed_end, found.sound) == (None, None, 0, True)
 
 
-def test_only_files_of_the_ledger_are_looked_at(tmp_path: Path) -> None:
+def test_files_that_are_not_ledger_chunks_are_ignored(tmp_path: Path) -> None:
     shutil.copytree(LEDGERS / "damaged/intact/ledger", tmp_path / "ledger")
     (tmp_path / "ledger" / "lost+found").mkdir()
     (tmp_path / "ledger" / "ledger_168-183.committed.ignored").write_bytes(b"x")
     (tmp_path / "ledger" / "ledger_168-190.committed_prefix").write_bytes(b"x")
     (tmp_path / "ledger" / "notes.txt").write_text("x")
-    assert survey([tmp_path / "ledger"]) == real("damaged/intact")
+    assert survey([tmp_path / "ledger"]) == survey_fixture("damaged/intact")
 
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
 @pytest.mark.component
-def test_no_flipped_bit_in_a_committed_file_goes_unnoticed(tmp_path: Path, data: st.DataObject) -> None:
+def test_flipped_bit_in_a_committed_file_is_always_detected(tmp_path: Path, data: st.DataObject) -> None:
     ledger = tmp_path / "ledger"
     shutil.rmtree(ledger, ignore_errors=True)
     shutil.copytree(LEDGERS / "damaged/intact/ledger", ledger)
@@ -130,7 +130,7 @@ def test_no_flipped_bit_in_a_committed_file_goes_unnoticed(tmp_path: Path, data:
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(data=st.data())
 @pytest.mark.component
-def test_a_tail_cut_anywhere_keeps_the_last_whole_signature(tmp_path: Path, data: st.DataObject) -> None:
+def test_truncated_tail_verifies_up_to_the_last_complete_signature(tmp_path: Path, data: st.DataObject) -> None:
     ledger = tmp_path / "ledger"
     shutil.rmtree(ledger, ignore_errors=True)
     shutil.copytree(LEDGERS / "damaged/intact/ledger", ledger)
@@ -144,7 +144,7 @@ def test_a_tail_cut_anywhere_keeps_the_last_whole_signature(tmp_path: Path, data
 @settings(max_examples=30, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(sizes=st.lists(st.sampled_from([0, 50, 40_000, 131_072, 262_144 - 100, 262_144, 700_000]), max_size=12))
 @pytest.mark.component
-def test_entries_of_any_length_are_part_of_what_is_signed(tmp_path: Path, sizes: list[int]) -> None:
+def test_ledger_with_entries_of_any_length_verifies(tmp_path: Path, sizes: list[int]) -> None:
     shutil.rmtree(tmp_path / "ledger", ignore_errors=True)
     service = WrittenService(tmp_path / "ledger")
     service.create()
@@ -182,7 +182,7 @@ def test_a_forged_signature_in_the_tail_is_damage(tmp_path: Path, wording) -> No
     assert re.sub("[0-9a-f]{8,}", "<id>", found.problems[0]) == wording
 
 
-def test_a_stranger_signs_in_vain(tmp_path: Path, wording) -> None:
+def test_signature_from_an_unknown_node_is_damage(tmp_path: Path, wording) -> None:
     service = WrittenService(tmp_path / "ledger")
     service.create()
     service.sign()
@@ -241,7 +241,7 @@ def test_a_service_is_opened_once_a_signature_follows_its_open_row(tmp_path: Pat
 
 @pytest.fixture
 def recovered(tmp_path: Path) -> tuple[list[Path], WrittenService]:
-    """A ledger of two generations: an open service, and its recovery, begun and signed."""
+    """Write two generations: an open service, and a recovery that has written its first signature."""
     ledgers = [tmp_path / "gen-0", tmp_path / "gen-1"]
     first = WrittenService(ledgers[0])
     first.create()
@@ -260,7 +260,7 @@ def recovered(tmp_path: Path) -> tuple[list[Path], WrittenService]:
     return ledgers, second
 
 
-def test_a_recovery_that_was_not_opened(recovered: tuple[list[Path], WrittenService]) -> None:
+def test_unopened_recovery_is_sound_and_reported_as_not_opened(recovered: tuple[list[Path], WrittenService]) -> None:
     ledgers, service = recovered
     service.close()
     found = survey(ledgers)
@@ -268,7 +268,9 @@ def test_a_recovery_that_was_not_opened(recovered: tuple[list[Path], WrittenServ
     assert (found.recovery_count, found.service_key, found.opened) == (1, service.service_key, False)
 
 
-def test_an_opened_recovery_whose_marks_were_never_dropped(recovered: tuple[list[Path], WrittenService]) -> None:
+def test_opened_recovery_verifies_when_its_files_keep_the_recovery_suffix(
+    recovered: tuple[list[Path], WrittenService],
+) -> None:
     ledgers, service = recovered
     service.service_status("Open")
     service.sign(end_chunk=True)
@@ -285,14 +287,14 @@ def test_an_opened_recovery_whose_marks_were_never_dropped(recovered: tuple[list
     assert (found.recovery_count, found.opened) == (1, True)
 
 
-def test_the_older_generation_alone_is_another_ledger(recovered: tuple[list[Path], WrittenService]) -> None:
+def test_neither_generation_alone_contains_the_recovered_ledger(recovered: tuple[list[Path], WrittenService]) -> None:
     ledgers, service = recovered
     service.close()
     assert survey(ledgers[:1]).last_signed == TxID(2, 9)
     assert not survey(ledgers[1:]).sound
 
 
-def test_a_leftover_below_the_committed_end_is_named_and_left_out(tmp_path: Path, wording) -> None:
+def test_stale_file_within_the_committed_range_is_reported_and_ignored(tmp_path: Path, wording) -> None:
     shutil.copytree(LEDGERS / "damaged/intact/ledger", tmp_path / "ledger")
     shutil.copy(LEDGERS / "divergent/n0/ledger/ledger_53", tmp_path / "ledger" / "ledger_53")
     found = survey([tmp_path / "ledger"])

@@ -1,4 +1,4 @@
-"""The table of capabilities, and the features that interfaces offer by it."""
+"""Tests the capability table, and the interface features that depend on it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 parse = CCFVersion.parse
 
 
-def test_every_capability_has_a_row_that_says_where_it_is_from() -> None:
+def test_every_capability_has_a_source_and_a_description() -> None:
     assert list(CAPABILITIES) == list(Capability)
     assert [
         capability for capability, row in CAPABILITIES.items() if not row.source or not row.means.endswith(".")
@@ -29,7 +29,9 @@ def test_every_capability_has_a_row_that_says_where_it_is_from() -> None:
         (Capability.SINGLE_EXECUTABLE, ["6.0.28", "8.0.0"], ["7.0.0-dev5"]),
     ],
 )
-def test_which_versions_have_it(capability: Capability, without: list[str], having: list[str]) -> None:
+def test_capability_is_supported_only_by_the_expected_versions(
+    capability: Capability, without: list[str], having: list[str]
+) -> None:
     assert [name for name in [*without, *having] if supports(parse(name), capability)] == having
 
 
@@ -50,7 +52,7 @@ SNAPSHOTS, CHUNKS, CREATION = OperatorFeature
         ("6.0.28", ["6.0.16"], [SNAPSHOTS]),
     ],
 )
-def test_features_are_offered_once_every_peer_understands_them(
+def test_features_are_enabled_only_when_every_peer_supports_them(
     version: str, peers: list[str], enabled: list[OperatorFeature]
 ) -> None:
     assert enabled_features(OperatorFeature, parse(version), [parse(peer) for peer in peers]) == enabled

@@ -1,4 +1,4 @@
-"""Keys of the configuration file by version: what a version does not know is found, and left out."""
+"""Configuration keys that a CCF version does not support are detected and omitted."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_no_key_is_listed_twice() -> None:
     assert len(listed) == len(set(listed))
 
 
-def test_what_a_version_does_not_know_is_left_out_with_all_that_is_empty_then() -> None:
+def test_unsupported_keys_and_resulting_empty_sections_are_omitted() -> None:
     interfaces = {"client": {"bind_address": "a:1"}, "join": {"bind_address": "a:2"}}
 
     assert known_part(CONFIGURATION, parse("6.0.0")) == {
@@ -52,11 +52,11 @@ def test_what_a_version_does_not_know_is_left_out_with_all_that_is_empty_then() 
         ),
     ],
 )
-def test_what_would_end_a_node_is_named(version: str, unknown: set[str]) -> None:
+def test_keys_that_a_version_does_not_support_are_listed(version: str, unknown: set[str]) -> None:
     assert unknown_keys(CONFIGURATION, parse(version)) == unknown
 
 
-def test_the_releases_of_a_key() -> None:
+def test_key_lookup_returns_the_supporting_releases_and_rejects_unknown_keys() -> None:
     assert releases_of("ledger.chunk_size") is ALL
     assert parse("7.0.12") not in releases_of("ledger.max_transaction_size")
     with pytest.raises(KeyError):

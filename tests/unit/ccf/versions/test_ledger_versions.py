@@ -21,7 +21,7 @@ KNOWN = LedgerVersions(oldest="6.0.2", newest="6.0.28", running="6.0.2", running
         (KNOWN, ["7.0.1"], LedgerVersions(oldest="6.0.2", newest="7.0.1", running="7.0.1", running_since=40)),
     ],
 )
-def test_what_has_written_a_ledger_is_never_forgotten(
+def test_version_range_keeps_every_version_that_wrote_the_ledger(
     known: LedgerVersions | None, trusted: list[str], expected: LedgerVersions | None
 ) -> None:
     assert updated_versions(known, set(map(CCFVersion.parse, trusted)), TxID(2, 40)) == expected

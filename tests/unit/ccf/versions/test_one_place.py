@@ -11,7 +11,7 @@ from ccf_operator.ccf import versions
 COMPARING = re.compile(r"CCFVersion\(|CCFVersion\.parse\(f?[\"']|\.(major|minor|patch)\b(?!\()")
 
 
-def test_nothing_else_compares_versions() -> None:
+def test_only_the_versions_package_compares_ccf_versions() -> None:
     package, own = Path(ccf_operator.__file__).parent, Path(versions.__file__).parent
     elsewhere = [path for path in package.rglob("*.py") if own not in path.parents]
 

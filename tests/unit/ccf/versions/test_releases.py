@@ -1,4 +1,4 @@
-"""What is known of a version, and which releases have something."""
+"""Tests the support level of each CCF version, and the ranges of releases that have a feature."""
 
 from __future__ import annotations
 
@@ -26,19 +26,19 @@ parse = CCFVersion.parse
         ("8.0.0-dev0", Support.UNKNOWN_MAJOR),
     ],
 )
-def test_what_is_known_of_a_version(version: str, known: Support) -> None:
+def test_version_is_classified_by_support_level(version: str, known: Support) -> None:
     assert support(parse(version)) is known
     assert known.runs is (parse(version) in ALL)
 
 
-def test_what_was_backported_is_in_each_line_from_its_own_release_on() -> None:
+def test_backported_feature_starts_at_its_own_release_in_each_line() -> None:
     backported = since("6.0.17", "7.0.0-dev5")
 
     held = {name: parse(name) in backported for name in ("6.0.16", "6.0.17", "7.0.0-dev4", "7.0.0-dev5", "7.0.3")}
     assert held == {"6.0.16": False, "6.0.17": True, "7.0.0-dev4": False, "7.0.0-dev5": True, "7.0.3": True}
 
 
-def test_what_was_removed_is_gone_from_that_line_alone() -> None:
+def test_feature_removed_from_one_release_line_remains_in_the_other() -> None:
     removed = since("6.0.2", "7.0.0-dev5", until="7.0.0-dev12")
 
     assert parse("7.0.0-dev11") in removed
@@ -47,6 +47,6 @@ def test_what_was_removed_is_gone_from_that_line_alone() -> None:
     assert parse("6.0.28") in removed
 
 
-def test_a_new_major_version_has_nothing_until_it_is_known() -> None:
+def test_unknown_major_version_has_no_features() -> None:
     assert parse("8.0.0") not in since("7.0.3")
     assert max(LINES) == 7

@@ -1,4 +1,4 @@
-"""Fields of a spec that nodes of a version cannot be configured by."""
+"""Tests the detection of spec fields that a CCF version does not support."""
 
 from __future__ import annotations
 
@@ -32,7 +32,9 @@ REQUEST_TARGET = "clientInterface.httpConfiguration.maxRequestTargetSize"
         ({}, "6.0.0", {}),
     ],
 )
-def test_what_a_version_does_not_know(fields: dict[str, Any], version: str, since: dict[str, str | None]) -> None:
+def test_unsupported_setting_is_reported_with_the_first_version_that_supports_it(
+    fields: dict[str, Any], version: str, since: dict[str, str | None]
+) -> None:
     given = CCFVersion.parse(version)
 
     assert unsupported_settings(spec(**fields), given) == tuple(
@@ -55,7 +57,7 @@ def test_what_a_version_does_not_know(fields: dict[str, Any], version: str, sinc
         ("1GB", "2GB", "7.0.13", True),
     ],
 )
-def test_a_transaction_must_fit_a_message(
+def test_max_transaction_size_must_fit_the_max_message_size(
     transaction: str | None, message: str | None, version: str, fits: bool
 ) -> None:
     wanted = spec(ledger={"maxTransactionSize": transaction}, memory={"maxMsgSize": message})
@@ -64,7 +66,7 @@ def test_a_transaction_must_fit_a_message(
     assert objections == ([] if fits else [Objection.LARGER_THAN_MESSAGES])
 
 
-def test_it_says_what_to_write_instead(wording) -> None:
+def test_unsupported_setting_message_names_the_field_and_both_versions(wording) -> None:
     [setting] = unsupported_settings(spec(ledger={"maxTransactionSize": "1MB"}), CCFVersion.parse("7.0.5"))
     for fact in ("spec.ledger.maxTransactionSize", "7.0.13", "7.0.5"):
         assert fact in str(setting)

@@ -1,4 +1,4 @@
-"""Which upgrades are legal, and what the next legal step is."""
+"""Tests which upgrades are allowed, and which step is suggested after a refusal."""
 
 from __future__ import annotations
 
@@ -50,7 +50,9 @@ USE = Action.USE_VERSION
         ("8.0.0", "6.0.3", refused(Refusal.UNSUPPORTED_VERSION, USE, "6.0.28")),
     ],
 )
-def test_who_may_recover_a_ledger(image: str | None, ledger: str, expected: Refused | None) -> None:
+def test_candidate_version_must_be_compatible_with_the_ledger(
+    image: str | None, ledger: str, expected: Refused | None
+) -> None:
     assert refused_candidate(version(image), CCFVersion.parse(ledger)) == expected
 
 
@@ -74,7 +76,9 @@ NEEDS_SNAPSHOT = refused(Refusal.NEEDS_SNAPSHOT, Action.MAKE_SNAPSHOT)
         (None, ["7.0.22"], None, refused(Refusal.UNKNOWN_VERSION, Action.NAME_VERSION)),
     ],
 )
-def test_who_may_join(image: str | None, nodes: list[str], snapshot: str | None, expected: Refused | None) -> None:
+def test_joiner_version_must_be_compatible_with_the_nodes_and_the_snapshot(
+    image: str | None, nodes: list[str], snapshot: str | None, expected: Refused | None
+) -> None:
     running = [CCFVersion.parse(node) for node in nodes]
     assert refused_joiner(version(image), running, version(snapshot)) == expected
 
@@ -94,7 +98,7 @@ DOWNGRADE = refused(Refusal.DOWNGRADE, Action.ALLOW_DOWNGRADE, "7.0.22")
         ("7.0.5", "6.0.28", DOWNGRADE),
     ],
 )
-def test_an_older_release_is_a_downgrade_unless_one_as_old_runs_still(
+def test_older_release_is_a_downgrade_unless_an_equally_old_node_still_runs(
     image: str, running: str, expected: Refused | None
 ) -> None:
     newest = CCFVersion.parse("7.0.22")
@@ -111,14 +115,14 @@ def test_an_older_release_is_a_downgrade_unless_one_as_old_runs_still(
     ],
     ids=["no upgrade", "any", "one of the present nodes", "the upgrade is over, or a recovery was one"],
 )
-def test_from_which_snapshot_nodes_of_the_next_major_version_start(
+def test_major_upgrade_requires_a_snapshot_from_a_compatible_version(
     image: str, oldest: str, running: str, least: int
 ) -> None:
     parsed = CCFVersion.parse(image), CCFVersion.parse(oldest), CCFVersion.parse(running)
     assert least_snapshot(*parsed, running_since=500) == least
 
 
-def test_the_steps_lead_from_the_oldest_release_to_the_newest() -> None:
+def test_suggested_upgrade_steps_lead_from_the_oldest_release_to_the_newest() -> None:
     at, wanted, passed = CCFVersion.parse("6.0.0"), CCFVersion.parse("7.0.24"), []
     while (refusal := refused_candidate(wanted, at)) is not None:
         assert refusal.next is not None

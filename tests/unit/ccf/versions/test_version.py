@@ -1,4 +1,4 @@
-"""Versions of CCF: what nodes, tags and images call them, and their order."""
+"""Parses and orders CCF versions as they appear in node responses, tags and images."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ccf_operator.ccf.versions.version import CCFVersion, Stage
         ("ccf-7.0.22\n", CCFVersion(7, 0, 22)),
     ],
 )
-def test_names_of_releases(text: str, version: CCFVersion) -> None:
+def test_release_name_is_parsed_and_formatted(text: str, version: CCFVersion) -> None:
     assert CCFVersion.parse(text) == version
     assert str(version) == text.strip().removeprefix("ccf-")
 
@@ -66,6 +66,6 @@ def test_a_build_from_source_counts_as_the_release_before_it(suffix: str) -> Non
         "٧.0.0",
     ],
 )
-def test_anything_else_is_no_version(text: str) -> None:
+def test_invalid_version_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=re.escape(repr(text))):
         CCFVersion.parse(text)

@@ -18,6 +18,6 @@ from ccf_operator.ccf.versions.version import version_in, version_or_none
         ("", None),
     ],
 )
-def test_the_version_that_a_program_prints(output: str, version: str | None) -> None:
+def test_ccf_version_is_extracted_from_program_output(output: str, version: str | None) -> None:
     assert version_in(output) == version_or_none(version)
     assert (version_in(output) is None) == (version is None)

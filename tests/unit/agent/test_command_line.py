@@ -43,13 +43,13 @@ def agent(tmp_path, monkeypatch):
 
 @pytest.fixture
 def directory(agent):
-    made = StateDirectory(agent.state_dir)
-    made.create()
-    made.save(STORED)
-    return made
+    state_directory = StateDirectory(agent.state_dir)
+    state_directory.create()
+    state_directory.save(STORED)
+    return state_directory
 
 
-def changed(agent, without="", *added):
+def changed_arguments(agent, without="", *added):
     return [one for one in agent.arguments if one.partition("=")[0] != without] + list(added)
 
 
@@ -78,7 +78,7 @@ BAD_OPTIONS = [
 def test_bad_input_is_refused_before_anything_is_created(agent, capsys, wording):
     errors = []
     for change in BAD_OPTIONS:
-        assert execute(changed(agent, *change)) == 2, change
+        assert execute(changed_arguments(agent, *change)) == 2, change
         assert not agent.state_dir.exists()
         errors.append(capsys.readouterr().err.replace(f"{agent.directory}/", ""))
     assert MEMBER.key_pem.splitlines()[1] not in "".join(errors)
@@ -88,7 +88,7 @@ def test_bad_input_is_refused_before_anything_is_created(agent, capsys, wording)
 @pytest.mark.component
 @pytest.mark.parametrize("signer", ["-sha384 -sign other.pem", "-sha256 -sign key.pem", "-sha384 -sign missing.pem"])
 def test_a_signer_that_does_not_match_the_certificate_is_refused_at_the_start(agent, capsys, signer):
-    assert execute(changed(agent, "--key", f"--sign-command=openssl dgst {signer}")) == 2
+    assert execute(changed_arguments(agent, "--key", f"--sign-command=openssl dgst {signer}")) == 2
     assert "signer" in capsys.readouterr().err
 
 
@@ -136,7 +136,7 @@ def test_an_unusable_state_is_never_replaced(agent, directory, capsys, damage):
     assert contents(directory) == before
 
 
-def test_a_deleted_state_is_not_a_first_start(agent, directory, capsys, wording):
+def test_agent_refuses_to_start_after_its_state_file_is_deleted(agent, directory, capsys, wording):
     audit_log.append(directory.audit_file, Event.STARTED)
     directory.state_file.unlink()
     assert execute(agent.arguments) == 2
@@ -205,7 +205,7 @@ def test_the_status_starts_with_the_verdict_and_the_failed_checks(directory, cap
         assert status["nextStep"] != undecided["nextStep"]
 
 
-def test_a_restart_warns_only_of_a_certificate_that_it_cannot_account_for(agent, directory, monkeypatch, capsys):
+def test_restart_warns_only_about_an_unknown_or_invalid_service_certificate(agent, directory, monkeypatch, capsys):
     async def stop(_agent):
         pass
 
@@ -217,7 +217,7 @@ def test_a_restart_warns_only_of_a_certificate_that_it_cannot_account_for(agent,
 
     def ignored(file):
         before = directory.load_existing()
-        assert execute(changed(agent, "--service-cert", f"--service-cert={file}")) == 0
+        assert execute(changed_arguments(agent, "--service-cert", f"--service-cert={file}")) == 0
         assert directory.load_existing() == before
         lines = map(json.loads, capsys.readouterr().err.splitlines())
         return [line.get("ignored") for line in lines if line["level"] == "warning"]

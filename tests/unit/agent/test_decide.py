@@ -69,7 +69,7 @@ def test_an_idle_poll_only_witnesses():
     assert agent.sees(OLD, witnessed=witnessed()).state == State(later)
 
 
-def test_the_plan_for_a_successor_asks_for_the_witnessed_transaction_and_probes_the_old_service():
+def test_read_plan_for_a_successor_queries_the_witnessed_txid_and_probes_the_old_service():
     state, old = State(witnessed()), (identity("old"),)
     assert plan_reads(state, None) == ReadPlan(probe=old)
     assert plan_reads(state, summary()) == ReadPlan(True, (SEEN,), None, old)
@@ -97,7 +97,7 @@ def test_the_plan_for_a_successor_asks_for_the_witnessed_transaction_and_probes_
         (view(status=SHARES, encrypted_share=None), None, refused("Governance")),
     ],
 )
-def test_these_observations_sign_and_store_nothing(found, problem, expected):
+def test_unusable_or_unsafe_observation_causes_no_signature_or_state_change(found, problem, expected):
     decision = Agent().sees(found, problem=problem)
     assert (outcome(decision), decision.state) == (expected, State(witnessed()))
     assert decision.needs_member == (expected[0] == "Refused")
@@ -116,11 +116,11 @@ def test_an_agent_that_never_witnessed_the_service_refuses():
         ({"attestation": replace(views.POLICY, accept_virtual=False)}, "Platform"),
     ],
 )
-def test_the_settings_can_cause_a_refusal(choices, check):
+def test_unknown_member_id_or_unaccepted_platform_causes_a_refusal(choices, check):
     assert outcome(Agent(**choices).sees(VOTABLE)) == refused(check)
 
 
-def test_each_signature_comes_with_the_stage_that_must_be_stored_first():
+def test_decision_to_vote_or_submit_a_share_records_the_successor_stage():
     agent = Agent()
     decision = agent.sees(VOTABLE)
     assert (decision.action, decision.proposal_id, agent.stage("new")) == ("Vote", id_of("proposal"), "Voted")
@@ -144,7 +144,7 @@ def test_a_member_without_a_share_only_votes():
     assert outcome(agent.sees(view(status=SHARES, governance=rules))) == ("WaitingForMembers", "Nothing")
 
 
-def test_the_waiting_time_is_no_alert_and_restarts_when_the_old_service_answers_or_the_agent_restarts():
+def test_wait_restarts_when_the_old_service_responds_or_the_agent_restarts():
     agent, waiting = Agent(old_service_down_for=120.0), ("WaitingForOldService", "Nothing")
     agent.sees(None, problem=Problem.UNREACHABLE)
     assert outcome(agent.sees(VOTABLE, after=119)) == waiting
@@ -202,7 +202,7 @@ def test_members_take_turns_to_propose():
         (view(status=SHARES), "SubmitShare", [0, 2, 6, 14, 30, 62, 122, 182]),
     ],
 )
-def test_a_message_without_an_effect_is_repeated_less_and_less_often(found, action, times):
+def test_message_without_an_effect_is_retried_with_backoff(found, action, times):
     agent = Agent(member_id=governance().members[0].member_id)
     assert [2 * poll for poll in range(100) if agent.sees(found, after=2).action == action] == times
 
@@ -264,7 +264,7 @@ def test_observe_mode_reports_the_action_and_commits_to_nothing(found, action):
     assert agent.sees(view("second", status=SHARES)).action == "SubmitShare"
 
 
-def test_services_that_got_no_signature_do_not_grow_the_state():
+def test_number_of_verified_successors_in_the_state_is_limited():
     agent = Agent(mode=Mode.OBSERVE)
     for index in range(MAX_VERIFIED + 3):
         agent.sees(view(f"fork-{index}"))
@@ -300,7 +300,7 @@ def test_an_old_service_that_returns_after_the_share_raises_an_alert_and_is_stil
     assert outcome(agent.sees(truncated, witnessed=OPENED)) == refused("NoRollback")
 
 
-def test_a_share_does_not_vouch_for_an_earlier_successor_that_the_old_service_has_overtaken():
+def test_released_share_does_not_skip_the_lineage_check_after_the_old_service_commits():
     """The service "new" used the TxID 4.45 too, so "second" reports it as committed."""
     agent, reused = Agent(), TxID(4, 45)
     second = view(previous="new", status=SHARES, summary=summary("second", SHARES, create_tx_id=TxID(6, 50)))
@@ -311,7 +311,7 @@ def test_a_share_does_not_vouch_for_an_earlier_successor_that_the_old_service_ha
     assert outcome(agent.sees(opened, witnessed=witnessed("second", tx_id=TxID(6, 70)))) == refused("Lineage")
 
 
-def test_a_successor_verified_for_an_earlier_identity_is_no_ancestor_for_the_next_one():
+def test_successor_verified_for_an_earlier_identity_is_not_accepted_as_an_ancestor():
     """The service "second" was forked before "new" opened, and can reuse the TxIDs that "new" committed later."""
     agent = Agent(member_id=governance().members[0].member_id, old_service_down_for=1.0)
     agent.sees(view())

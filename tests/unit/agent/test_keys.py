@@ -75,7 +75,7 @@ async def test_unusable_output_is_refused_and_not_quoted(output):
         assert "SECRET" not in str(failure.value)
 
 
-def test_the_test_message_cannot_be_a_governance_message():
+def test_signer_test_message_cannot_be_a_governance_message():
     assert TEST_MESSAGE[0] != cose.ToSign(b"", b"").sig_structure[0]
 
 
@@ -87,7 +87,7 @@ def view_with(status, *extra_actions):
     )
 
 
-async def test_the_three_messages_have_fixed_content():
+async def test_opening_ballot_and_share_messages_have_fixed_content():
     keys, view = new_keys(), view_with("Recovering")
     signed = [
         await signing.sign_opening(keys, view),
@@ -111,7 +111,7 @@ async def test_the_three_messages_have_fixed_content():
         lambda keys: signing.sign_share(keys, replace(view_with("Recovering"), encrypted_share=b"encrypted")),
     ],
 )
-async def test_anything_else_is_refused_before_a_key_is_used(sign):
+async def test_disallowed_message_is_refused_before_a_key_is_used(sign):
     with pytest.raises(signing.NotSignable):
         await sign(replace(new_keys(), signer=None, decrypter=returning(b"")))
 
@@ -128,7 +128,7 @@ def script(source, timeout=60):
 
 
 @pytest.mark.component
-async def test_a_command_gets_its_input_and_no_shell():
+async def test_command_receives_its_input_and_runs_without_a_shell():
     assert await script("cat").run(SHARE) == SHARE
     assert await parse_command("echo $HOME '* x'", "--sign-command", 60).run(SHARE) == b"$HOME * x\n"
 
@@ -143,7 +143,7 @@ async def test_a_command_gets_its_input_and_no_shell():
         ("echo SECRET; sleep 600", 0.1, "0.1 seconds"),
     ],
 )
-async def test_a_failed_command_reveals_nothing(capfd, source, seconds, cause):
+async def test_failed_command_does_not_leak_its_input_or_output(capfd, source, seconds, cause):
     with pytest.raises(KeyFailure, match=cause) as failure:
         await script(source, seconds).run(b"SECRET")
     assert "SECRET" not in f"{failure.value}{capfd.readouterr()}"

@@ -26,10 +26,10 @@ MISTAKES = [
 
 @pytest.fixture
 def directory(tmp_path):
-    made = StateDirectory(tmp_path / "state")
-    made.create()
-    made.save(Stored(initial_state(OLD), None))
-    return made
+    state_directory = StateDirectory(tmp_path / "state")
+    state_directory.create()
+    state_directory.save(Stored(initial_state(OLD), None))
+    return state_directory
 
 
 def prepare(directory, command, identity, status):
@@ -47,7 +47,7 @@ def is_applied(directory, command, identity):
 
 
 @pytest.mark.parametrize(("command", "identity", "status"), MISTAKES)
-def test_a_mistake_changes_nothing_unless_it_is_forced(directory, capsys, wording, command, identity, status):
+def test_mistaken_certificate_changes_nothing_without_force(directory, capsys, wording, command, identity, status):
     arguments = prepare(directory, command, identity, status)
     before = {file: file.read_bytes() for file in directory.path.iterdir()}
 

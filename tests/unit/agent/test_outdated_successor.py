@@ -17,16 +17,16 @@ REUSED = TxID(4, 45)
 @pytest.mark.parametrize(("last_seen", "failed"), [(SEEN, ()), (REUSED, ("Lineage",))])
 def test_a_successor_stops_counting_as_an_ancestor_when_the_old_service_commits_again(last_seen, failed):
     """The old service and its first successor can both use the TxID 4.45, for different transactions."""
-    silent = {identity(name).key: () for name in ("old", "new")}
+    unresponsive = {identity(name).key: () for name in ("old", "new")}
     returned = summary("old", "Open", recovery_count=0, create_tx_id=TxID(2, 1))
     second = view(
         previous="new", summary=summary("second", create_tx_id=TxID(6, 50)), transactions={last_seen: "Committed"}
     )
     state = State(witnessed())
     for observation in (
-        Observation(0.0, view=view(), answering=silent),
+        Observation(0.0, view=view(), answering=unresponsive),
         Observation(1.0, returned, witnessed=witnessed(tx_id=last_seen)),
-        Observation(2.0, view=second, answering=silent),
+        Observation(2.0, view=second, answering=unresponsive),
     ):
         decision = decide(state, observation, SETTINGS, NOW, Memory())
         state = from_document(to_document(decision.state))

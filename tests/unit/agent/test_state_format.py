@@ -58,6 +58,6 @@ def test_a_state_that_cannot_be_read_completely_is_rejected(name):
 
 
 @pytest.mark.parametrize("document", [None, [], "state", {}])
-def test_another_kind_of_document_is_rejected(document):
+def test_document_that_is_not_an_agent_state_is_rejected(document):
     with pytest.raises(BadInput):
         from_document(document)

@@ -58,10 +58,10 @@ def certificate(subject, issuer, *extensions, signer=None, days=(-1, 1)):
     for extension in extensions:
         builder = builder.add_extension(extension, critical=False)
     signing_key = key(signer or issuer)
-    made = builder.sign(signing_key, hashes.SHA384(), rsa_padding=_PSS)
-    body = made.tbs_certificate_bytes.replace(b"\x02\x01\x02\x02\x01\x01", b"\x02\x01\x02\x02\x01\x00", 1)
-    der = made.public_bytes(Encoding.DER).replace(made.tbs_certificate_bytes, body)
-    return der.replace(made.signature, signing_key.sign(body, _PSS, hashes.SHA384()))
+    signed = builder.sign(signing_key, hashes.SHA384(), rsa_padding=_PSS)
+    body = signed.tbs_certificate_bytes.replace(b"\x02\x01\x02\x02\x01\x01", b"\x02\x01\x02\x02\x01\x00", 1)
+    der = signed.public_bytes(Encoding.DER).replace(signed.tbs_certificate_bytes, body)
+    return der.replace(signed.signature, signing_key.sign(body, _PSS, hashes.SHA384()))
 
 
 def authority(subject, issuer="ARK", *, ca=True, **options):

@@ -49,7 +49,7 @@ def test_a_valid_report_passes_every_check(test_root, product, recwarn):
     assert not [one for one in recwarn if "serial" in str(one.message)]
 
 
-def test_a_chain_with_its_own_root_fails():
+def test_chain_with_an_untrusted_root_fails():
     assert failed(generated.evidence(NODE)) == {Check.CHAIN}
 
 
@@ -91,7 +91,7 @@ def test_each_tcb_component_must_reach_the_minimum(test_root, product):
     assert failed(evidence, replace(POLICY, minimum_tcb={product: dict.fromkeys(exact, 0)})) == set()
 
 
-def test_a_policy_for_virtual_alone_accepts_no_snp_node(test_root):
+def test_virtual_only_policy_rejects_an_snp_node(test_root):
     policy = parse_policy(f"acceptVirtual: true\nhostData: [{generated.HOST_DATA.hex()}]".encode(), "policy")
     assert failed(generated.evidence(NODE), policy) == {Check.TCB, Check.MEASUREMENT}
 
@@ -170,7 +170,7 @@ def test_a_malformed_list_of_quotes_is_unreadable(quotes):
 
 
 @pytest.mark.skipif(not RECORDINGS.exists(), reason=f"{RECORDINGS} is absent")
-def test_the_virtual_quotes_of_real_ccf_name_their_nodes():
+def test_virtual_quotes_from_real_ccf_verify_against_their_node_ids():
     recorded = next(x for x in json.loads(RECORDINGS.read_text()) if x["path"].startswith("/gov/service/nodes?"))
     nodes = recorded["answer"]["body"]["value"]
     assert nodes

@@ -59,9 +59,9 @@ class Stub:
         """Set the log of a pod."""
         (self.root / f"log-{pod}").write_text(text)
 
-    def fail(self, said: str) -> None:
+    def fail(self, message: str) -> None:
         """Make every call fail with this error message."""
-        (self.root / "error").write_text(said)
+        (self.root / "error").write_text(message)
 
     def calls(self) -> list[list[str]]:
         """Return the arguments of each call."""
@@ -70,8 +70,8 @@ class Stub:
 
 def stub(directory: Path) -> Stub:
     """Create a stub that has no objects."""
-    made = Stub(directory)
-    program = Path(made.program)
+    kubectl = Stub(directory)
+    program = Path(kubectl.program)
     program.write_text(_PROGRAM.format(python=sys.executable, root=str(directory)))
     os.chmod(program, 0o700)
-    return made
+    return kubectl

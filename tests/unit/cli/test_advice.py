@@ -20,29 +20,31 @@ OPENING = ProposalStatus(
     id="ab" * 32, state="Open", actions=[], opens=True, proposer="alice", ballots=["alice"], missing=["bob"]
 )
 STUCK = OPENING.model_copy(update={"missing": []})
-PEOPLE = MembersStatus(active=2, total=3, not_active=["carol"], recovery=["alice", "bob"])
-KNOWN = GovernanceStatus(service="1" * 64, recovery_threshold=2, members=PEOPLE, open_proposals=1, proposals=[OPENING])
+MEMBERS_STATUS = MembersStatus(active=2, total=3, not_active=["carol"], recovery=["alice", "bob"])
+KNOWN = GovernanceStatus(
+    service="1" * 64, recovery_threshold=2, members=MEMBERS_STATUS, open_proposals=1, proposals=[OPENING]
+)
 
 
 def advised(governance: GovernanceStatus | None, kind: ActionKind = ActionKind.OPEN_SERVICE) -> Advice:
     """Return the advice for members when this action is required."""
     opening = kind is ActionKind.OPEN_SERVICE
     network = observe(phases.awaiting_open() if opening else phases.awaiting_members()).network
-    asked = {"governance": governance, "required_action": RequiredAction(actor=Actor.MEMBERS, kind=kind)}
-    return advise(replace(network, status=network.status.model_copy(update=asked)))
+    changes = {"governance": governance, "required_action": RequiredAction(actor=Actor.MEMBERS, kind=kind)}
+    return advise(replace(network, status=network.status.model_copy(update=changes)))
 
 
-def named(note: str) -> list[str]:
+def members_in(note: str) -> list[str]:
     return [name for name in ("alice", "bob", "carol") if name in note]
 
 
 def test_members_are_advised_to_vote_on_the_operator_proposal() -> None:
     network = observe(phases.degraded()).network
-    waits = AwaitedProposal(id="cd" * 32, what=["remove node bank-1"], ballots=0)
-    own = OperatorMemberStatus(member_id="0e", usable=True, proposal=waits)
-    vote = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.VOTE_ON_PROPOSAL, targets=[waits.id])
-    asked = {"operator_member": own, "required_action": vote, "next_step": "members: vote for proposal cdcd"}
-    found = advise(replace(network, status=network.status.model_copy(update=asked)))
+    awaited = AwaitedProposal(id="cd" * 32, what=["remove node bank-1"], ballots=0)
+    own = OperatorMemberStatus(member_id="0e", usable=True, proposal=awaited)
+    vote = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.VOTE_ON_PROPOSAL, targets=[awaited.id])
+    changes = {"operator_member": own, "required_action": vote, "next_step": "members: vote for proposal cdcd"}
+    found = advise(replace(network, status=network.status.model_copy(update=changes)))
     assert (found.who, found.what) == (NAMED_IN_TEXT, "members: vote for proposal cdcd")
     assert [command for command, _ in found.commands] == ["kubectl ccf vote bank cdcdcdcd yes"]
 
@@ -52,32 +54,34 @@ def test_advice_names_the_members_who_still_have_to_act(wording) -> None:
     assert found.who == MEMBERS
     (ack, to_ack), (opening, to_vote) = found.commands
     assert (ack, opening) == ("kubectl ccf ack bank", "kubectl ccf open bank")
-    assert (named(to_ack), named(to_vote)) == (["carol"], ["bob"])
+    assert (members_in(to_ack), members_in(to_vote)) == (["carol"], ["bob"])
     assert "abababab" in to_vote
     assert found.commands == wording
 
 
 def test_active_members_are_not_advised_to_acknowledge(wording) -> None:
-    all_active = KNOWN.model_copy(update={"members": PEOPLE.model_copy(update={"not_active": []}), "proposals": []})
+    all_active = KNOWN.model_copy(
+        update={"members": MEMBERS_STATUS.model_copy(update={"not_active": []}), "proposals": []}
+    )
     [(command, note)] = advised(all_active).commands
-    assert (command, named(note)) == ("kubectl ccf open bank", [])
+    assert (command, members_in(note)) == ("kubectl ccf open bank", [])
     assert note == wording
 
 
 def test_advice_names_no_members_without_governance_status(wording) -> None:
     notes = [note for _, note in (*advised(None).commands, advised(None, ActionKind.SUBMIT_SHARES).commands[0])]
-    assert [named(note) for note in notes] == [[], [], []]
+    assert [members_in(note) for note in notes] == [[], [], []]
     assert notes == wording
 
 
 def test_recovery_advice_names_members_with_missing_votes_and_shares() -> None:
     note = advised(KNOWN, ActionKind.ACCEPT_SERVICE).commands[0][1]
-    assert named(note) == ["bob"]
+    assert members_in(note) == ["bob"]
     assert "abababab" in note
     shares = SharesStatus(submitted=1, threshold=2, reported_by=["alice"])
     reported = KNOWN.model_copy(update={"shares": shares})
     [(command, note)] = advised(reported, ActionKind.SUBMIT_SHARES).commands
-    assert (command, named(note)) == ("kubectl ccf submit-share bank", ["bob"])
+    assert (command, members_in(note)) == ("kubectl ccf submit-share bank", ["bob"])
 
 
 @pytest.mark.parametrize(
@@ -109,7 +113,7 @@ def test_no_taint_is_suggested_for_a_ready_kubernetes_node() -> None:
     assert out_of_service_commands(with_machines(True), []) == ()
     assert len(out_of_service_commands(with_machines(False), [])) == 2
     assert len(out_of_service_commands(with_machines(None), [])) == 2
-    over = [record.model_copy(update={"state": PodState.REJECTED}) for record in status.nodes]
-    assert out_of_service_commands(replace(network, status=status.model_copy(update={"nodes": over})), []) == ()
+    rejected = [record.model_copy(update={"state": PodState.REJECTED}) for record in status.nodes]
+    assert out_of_service_commands(replace(network, status=status.model_copy(update={"nodes": rejected})), []) == ()
     cut_off = status.model_copy(update={"reason": "OperatorIsolated"})
     assert out_of_service_commands(replace(network, status=cut_off), []) == ()

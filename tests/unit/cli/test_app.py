@@ -22,10 +22,10 @@ DOCS = Path(__file__).resolve().parents[3] / "docs"
 @pytest.fixture
 def kubectl(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stub:
     (tmp_path / "kubectl").mkdir()
-    made = stub(tmp_path / "kubectl")
-    monkeypatch.setenv("KUBECTL", made.program)
+    created = stub(tmp_path / "kubectl")
+    monkeypatch.setenv("KUBECTL", created.program)
     monkeypatch.chdir(tmp_path)
-    return made
+    return created
 
 
 def test_the_reference_page_is_up_to_date() -> None:
@@ -44,7 +44,7 @@ def test_every_exit_code_is_documented() -> None:
     assert set(MEANINGS) == set(Exit)
 
 
-def test_status_through_a_pipe(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_piped_status_is_plain_text_within_80_columns(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.running()))
     assert run(["status", "bank", "--offline", "-n", "prod", "--context", "there"]) == Exit.DONE
     said = capsys.readouterr().out
@@ -56,7 +56,7 @@ def test_status_through_a_pipe(kubectl: Stub, capsys: pytest.CaptureFixture[str]
 
 
 @pytest.mark.parametrize("form", ["json", "yaml"])
-def test_status_as_json_or_yaml(kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str) -> None:
+def test_status_can_be_printed_as_json_or_yaml(kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str) -> None:
     raw = phases.network_object(phases.awaiting_members())
     kubectl.put("ccfnetworks", raw)
     assert run(["status", "bank", "--offline", "-o", form]) == Exit.DONE
@@ -93,7 +93,9 @@ def test_failures_have_an_exit_code_and_a_fix(
     assert "error: error:" not in captured.err
 
 
-def test_invalid_command_lines(kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording) -> None:
+def test_invalid_command_line_exits_with_the_matching_code(
+    kubectl: Stub, tmp_path: Path, capsys: pytest.CaptureFixture[str], wording
+) -> None:
     assert run(["status"]) == Exit.USAGE
     assert run(["nonsense"]) == Exit.USAGE
     assert run(["open", "bank"]) == Exit.USAGE
@@ -177,9 +179,9 @@ def test_dry_run_and_declined_decisions_are_not_created(kubectl: Stub, capsys: p
     world = phases.awaiting_approval()
     kubectl.put("ccfnetworks", phases.network_object(world))
     assert run(["recovery", "approve", "bank", "--reason", "gone", "--dry-run"]) == Exit.DONE
-    made = yaml.safe_load(capsys.readouterr().out)
+    created = yaml.safe_load(capsys.readouterr().out)
     assert world.status.attempt is not None
-    assert made["spec"]["token"] == world.status.attempt.token
+    assert created["spec"]["token"] == world.status.attempt.token
     assert run(["recovery", "approve", "bank"]) == Exit.DECLINED
     assert not [call for call in kubectl.calls() if "create" in call]
 
@@ -188,8 +190,8 @@ def test_start_dry_run_uses_the_requested_format(kubectl: Stub, capsys: pytest.C
     world = phases.running()
     kubectl.put("ccfnetworks", phases.network_object(world))
     assert run(["recovery", "start", "bank", "--dry-run", "-o", "json"]) == Exit.DONE
-    made = json.loads(capsys.readouterr().out)
-    assert made["spec"] == {"network": "bank", "token": world.status.recovery_token, "action": "Start"}
+    created = json.loads(capsys.readouterr().out)
+    assert created["spec"] == {"network": "bank", "token": world.status.recovery_token, "action": "Start"}
     assert run(["recovery", "start", "bank"]) == Exit.DECLINED
     assert capsys.readouterr().out == wording
     assert not [call for call in kubectl.calls() if "create" in call]
@@ -216,13 +218,15 @@ def test_the_operator_response_to_a_decision_is_reported(
     monkeypatch.setattr(recovery, "ANSWER_TIMEOUT", 1.0 if answer else 0.0)
     assert run(["recovery", "approve", "bank", "--yes", "-o", "json"]) == code
     said = capsys.readouterr()
-    told = json.loads(said.out)
-    assert (told["decision"], told["state"]) == ("bank-approve-1", answer.get("state", "Unanswered"))
+    result = json.loads(said.out)
+    assert (result["decision"], result["state"]) == ("bank-approve-1", answer.get("state", "Unanswered"))
     assert "Approve" in said.err
     assert said.err.partition("bank-approve-1")[2] == wording
 
 
-def test_history(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_history_shows_past_attempts_and_rejects_an_unknown_number(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str]
+) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.recovered()))
     assert run(["recovery", "history", "bank"]) == Exit.DONE
     assert run(["recovery", "history", "bank", "1"]) == Exit.DONE
@@ -291,14 +295,16 @@ def test_log_lines_start_with_the_node_name(kubectl: Stub, capsys: pytest.Captur
     assert capsys.readouterr().err == wording
 
 
-def test_logs_of_a_network_without_pods(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
+def test_logs_command_suggests_status_when_the_network_has_no_pods(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str]
+) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.running()))
     assert run(["logs", "bank", "--node", "bank-c"]) == Exit.NOT_FOUND
     assert "kubectl ccf status bank" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("form", ["text", "svg", "json"])
-def test_the_timeline_of_the_newest_attempt(
+def test_timeline_shows_the_newest_attempt_by_default(
     kubectl: Stub, capsys: pytest.CaptureFixture[str], form: str, wording
 ) -> None:
     kubectl.put("ccfnetworks", phases.network_object(phases.recovered()))

@@ -16,7 +16,9 @@ def after(seconds: float) -> datetime:
     return START + timedelta(seconds=seconds)
 
 
-def past(timeline: Timeline, ended: float, result: AttemptResult = AttemptResult.SUCCEEDED) -> AttemptTimeline:
+def finished_timeline(
+    timeline: Timeline, ended: float, result: AttemptResult = AttemptResult.SUCCEEDED
+) -> AttemptTimeline:
     summary = AttemptSummary(number=4, result=result, timeline=timeline, ended_at=after(ended))
     found = attempt_timeline("bank", summary, after(10**6))
     assert found is not None
@@ -44,7 +46,7 @@ def lines(timeline: AttemptTimeline, width: int = 80) -> list[str]:
 
 
 def test_a_step_starts_when_the_previous_step_ends() -> None:
-    assert {one["step"]: one["seconds"] for one in document(past(DAY_OF_VOTING, 86430))["parts"]} == {
+    assert {one["step"]: one["seconds"] for one in document(finished_timeline(DAY_OF_VOTING, 86430))["parts"]} == {
         "proven": 4,
         "fenced": 1,
         "recovered": 8,
@@ -57,7 +59,7 @@ def test_a_step_starts_when_the_previous_step_ends() -> None:
 
 
 def test_a_long_vote_does_not_hide_the_automatic_steps(wording) -> None:
-    found = {line.partition("  ")[0]: line for line in lines(past(DAY_OF_VOTING, 86430))}
+    found = {line.partition("  ")[0]: line for line in lines(finished_timeline(DAY_OF_VOTING, 86430))}
     assert found[TITLES[AttemptStep.RECOVERED]].count("█") >= 3
     assert "24h00m" in found[TITLES[AttemptStep.ACCEPTED]]
     assert "\n".join(found.values()) == wording
@@ -65,7 +67,7 @@ def test_a_long_vote_does_not_hide_the_automatic_steps(wording) -> None:
 
 
 def test_an_abandoned_attempt_ends_in_its_last_step() -> None:
-    stopped = past(Timeline(proven_at=START, fenced_at=after(2)), 60, AttemptResult.ABANDONED)
+    stopped = finished_timeline(Timeline(proven_at=START, fenced_at=after(2)), 60, AttemptResult.ABANDONED)
     assert [(row.step, row.took.total_seconds()) for row in stopped.rows] == [
         (AttemptStep.FENCED, 2),
         (AttemptStep.RECOVERED, 58),
@@ -84,7 +86,7 @@ def test_the_current_step_has_no_end_time() -> None:
 
 
 def test_the_svg_has_one_bar_within_bounds_for_each_step() -> None:
-    timeline = past(DAY_OF_VOTING, 86430)
+    timeline = finished_timeline(DAY_OF_VOTING, 86430)
     root = ElementTree.fromstring(render_svg(timeline))
     bars = [one.attrib for one in root.iter("{http://www.w3.org/2000/svg}rect") if one.get("height") == "16"]
     assert len(bars) == len(timeline.rows)

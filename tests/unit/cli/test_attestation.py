@@ -193,7 +193,7 @@ def finish(*options, file="message"):
     ],
     ids=lambda value: {PEER: "peer", JOINER: "joiner", CONNECTED: "connected"}.get(value, value),
 )
-def test_a_message_is_sent_only_while_the_nodes_pass(node, case, failing):
+def test_message_is_sent_only_while_the_nodes_pass_attestation(node, case, failing):
     words = command(node, case)
     assert run([*words, *KEYS, "--yes", *POLICY]) == Exit.DONE
     assert node.posted

@@ -62,11 +62,11 @@ class Cluster:
 
 @pytest.fixture
 def cluster(monkeypatch):
-    made = Cluster()
-    monkeypatch.setattr(Kubectl, "run", made.run)
+    fake = Cluster()
+    monkeypatch.setattr(Kubectl, "run", fake.run)
     for name in [name for name in os.environ if name.startswith(("AWS_", "AZURE_", "GOOGLE_"))]:
         monkeypatch.delenv(name)
-    return made
+    return fake
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def cluster(monkeypatch):
         pytest.param(Listing(prefixes=["prod/bank"], search_incomplete=True), id="prefixes"),
     ],
 )
-def test_text_output(cluster, listing, capsys, wording) -> None:
+def test_listing_text_matches_the_golden_file(cluster, listing, capsys, wording) -> None:
     cluster.log = f"a warning\n{log_line(listing)}\n"
     assert run(PVC) == Exit.DONE
     assert capsys.readouterr().out == wording
@@ -101,7 +101,7 @@ def test_the_advice_names_the_option_to_change(cluster, address, failure, option
     assert option in capsys.readouterr().err
 
 
-def test_json_output(cluster, capsys) -> None:
+def test_json_listing_includes_backups_branches_and_skipped_objects(cluster, capsys) -> None:
     cluster.log = log_line(describe_catalog(Catalog((FIRST, DRILL, LATER), (TORN,))))
     assert run([*PVC, "-o", "json"]) == Exit.DONE
     found = json.loads(capsys.readouterr().out)

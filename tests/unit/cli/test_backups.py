@@ -25,7 +25,7 @@ def test_restore_adds_the_backup_source_to_the_manifest(tmp_path: Path, capsys: 
 
 
 @pytest.mark.parametrize("arguments", [["pvc://kept/prod", "--backup", ""], ["pvc://kept/prod#2"], ["pvc://kept/#2"]])
-def test_restore_drops_no_part_of_the_choice(arguments: list[str], tmp_path: Path) -> None:
+def test_restore_rejects_an_empty_backup_name_or_an_address_fragment(arguments: list[str], tmp_path: Path) -> None:
     manifest = tmp_path / "bank.yaml"
     manifest.write_text("{kind: CCFNetwork, metadata: {name: bank}, spec: {}}")
     assert run(["restore", "bank", "-f", str(manifest), "--dry-run", "--from", *arguments]) == Exit.USAGE

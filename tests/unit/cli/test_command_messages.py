@@ -21,12 +21,12 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize(("sent", "reply"), ANSWERS.values(), ids=ANSWERS.keys())
-def test_the_result_of_a_signed_message(sent, reply, wording):
+def test_result_of_a_signed_message_matches_the_golden_file(sent, reply, wording):
     assert outcome(sent, reply) == wording
 
 
 @pytest.mark.parametrize("decide", [decisions.approve_decision, decisions.abort_decision], ids=["approve", "abort"])
-def test_a_running_network_has_no_recovery_to_decide(decide, wording):
+def test_approve_and_abort_are_refused_for_a_running_network(decide, wording):
     with pytest.raises(Failure) as raised:
         decide(observe(running()).network, None)
     assert raised.value.code is Exit.NOT_NOW

@@ -17,7 +17,7 @@ def environment(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name)
 
 
-def test_commands_sub_commands_and_options() -> None:
+def test_commands_subcommands_and_options_are_completed() -> None:
     assert {"status", "open", "recovery"} <= set(suggestions([""]))
     assert suggestions(["stat"]) == ["status"]
     assert {"plan", "approve", "history"} <= set(suggestions(["recovery", ""]))
@@ -26,9 +26,9 @@ def test_commands_sub_commands_and_options() -> None:
 
 
 def test_names_come_from_the_selected_cluster_and_namespace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    made = stub(tmp_path)
-    monkeypatch.setenv("KUBECTL", made.program)
-    Path(made.program).write_text(
+    kubectl = stub(tmp_path)
+    monkeypatch.setenv("KUBECTL", kubectl.program)
+    Path(kubectl.program).write_text(
         """#!/bin/sh
 case "$*" in
 "--context there --namespace prod get ccfnetworks.ccf.dev --output name") echo ccfnetwork.ccf.dev/bank ;;
@@ -64,6 +64,6 @@ def test_shell_scripts_name_the_program(
 ) -> None:
     monkeypatch.setenv("_TYPER_COMPLETE_TEST_DISABLE_SHELL_DETECTION", "1")
     assert run(["--show-completion", shell]) == 0
-    said = capsys.readouterr().out
-    assert "kubectl-ccf" in said
-    assert COMPLETE_VARIABLE in said
+    script = capsys.readouterr().out
+    assert "kubectl-ccf" in script
+    assert COMPLETE_VARIABLE in script

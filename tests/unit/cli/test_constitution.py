@@ -21,7 +21,7 @@ pytestmark = pytest.mark.component
 FILES = [
     ROOT / "tests/fixtures/ccf/constitution" / f"{name}.js" for name in ("validate", "apply", "resolve", "actions")
 ]
-OURS = "\n".join(file.read_text() for file in FILES)
+CONSTITUTION = "\n".join(file.read_text() for file in FILES)
 OLD, NEW = CCFVersion(7, 0, 6), CCFVersion(7, 0, 22)
 UVM = "add_snp_uvm_endorsement"
 Found = set[tuple[str | None, str | None]]
@@ -32,13 +32,13 @@ def sample() -> SampleService:
     return make_sample()
 
 
-def of(findings: list[Finding], verdict: Verdict) -> Found:
+def with_verdict(findings: list[Finding], verdict: Verdict) -> Found:
     return {(one.action, one.situation) for one in findings if one.verdict is verdict}
 
 
 def changed(before: str, after: str) -> str:
-    assert OURS.count(before) >= 1
-    return OURS.replace(before, after)
+    assert CONSTITUTION.count(before) >= 1
+    return CONSTITUTION.replace(before, after)
 
 
 def guarded() -> str:
@@ -54,15 +54,15 @@ def guarded() -> str:
 
 def test_membership_changes_must_be_refused_during_recovery(sample: SampleService) -> None:
     changes = {(name, "recovered service") for name in ("set_member", "remove_member", "set_recovery_threshold")}
-    assert of(try_constitution(OURS, OLD, sample), Verdict.FAILS) == set()
-    assert of(try_constitution(OURS, NEW, sample), Verdict.FAILS) == changes
-    assert of(try_constitution(guarded(), NEW, sample), Verdict.FAILS) == set()
+    assert with_verdict(try_constitution(CONSTITUTION, OLD, sample), Verdict.FAILS) == set()
+    assert with_verdict(try_constitution(CONSTITUTION, NEW, sample), Verdict.FAILS) == changes
+    assert with_verdict(try_constitution(guarded(), NEW, sample), Verdict.FAILS) == set()
 
 
 def test_an_untestable_action_does_not_count_as_refused(sample: SampleService) -> None:
     source = changed("set_recovery_threshold(args) {", "set_recovery_threshold(args) { ccf.node.look();")
     found = try_constitution(source, NEW, sample)
-    assert ("set_recovery_threshold", "recovered service") in of(found, Verdict.DOUBTFUL)
+    assert ("set_recovery_threshold", "recovered service") in with_verdict(found, Verdict.DOUBTFUL)
 
 
 CHECKS_KEY = """set_member(args) {
@@ -77,17 +77,19 @@ CHECKS_KEY = """set_member(args) {
 
 def test_a_constitution_can_check_the_encryption_key_of_a_member(sample: SampleService) -> None:
     found = try_constitution(changed("set_member(args) {", CHECKS_KEY), NEW, sample)
-    assert found == try_constitution(OURS, NEW, sample)
+    assert found == try_constitution(CONSTITUTION, NEW, sample)
 
 
 @pytest.mark.parametrize("call", ["pubRsaPemToJwk(args.cert)", 'pubRsaJwkToPem({ kty: "RSA", n: "AQAB", e: "AQAB" })'])
 def test_converting_something_that_is_not_the_rsa_key_fails(sample: SampleService, call: str) -> None:
     found = try_constitution(changed("set_member(args) {", f"set_member(args) {{ ccf.crypto.{call};"), OLD, sample)
-    assert ("set_member", "open service") in of(found, Verdict.FAILS)
+    assert ("set_member", "open service") in with_verdict(found, Verdict.FAILS)
 
 
 def test_findings_report_which_actions_the_operator_can_pass_alone(sample: SampleService) -> None:
-    alone = {one.action for one in try_constitution(OURS, NEW, sample) if "if the operator proposes it" in one.why}
+    alone = {
+        one.action for one in try_constitution(CONSTITUTION, NEW, sample) if "if the operator proposes it" in one.why
+    }
     assert alone == {
         "transition_node_to_trusted",
         "remove_node",
@@ -121,7 +123,7 @@ def test_findings_report_which_actions_the_operator_can_pass_alone(sample: Sampl
         "utility VM",
     ],
 )
-def test_an_action_that_would_fail(
+def test_broken_action_is_reported_as_failing_or_doubtful(
     sample: SampleService, before: str, after: str, action: str, error: str | None, wording
 ) -> None:
     [found, *_] = [
@@ -131,7 +133,7 @@ def test_an_action_that_would_fail(
     ]
     assert found.verdict is (Verdict.DOUBTFUL if error is None else Verdict.FAILS)
     if error and error.endswith("Error"):
-        assert error in found.why  # the rest is the JavaScript engine's
+        assert error in found.why  # the rest of the text comes from the JavaScript engine
     else:
         assert found.why == wording
 
@@ -139,10 +141,10 @@ def test_an_action_that_would_fail(
 @pytest.mark.parametrize(
     "source",
     [
-        OURS + "}",
+        CONSTITUTION + "}",
         changed("export function validate", "function validate"),
         changed("apply(proposal, proposalId)", "apply(proposal)"),
-        OURS + "for (;;);",
+        CONSTITUTION + "for (;;);",
     ],
     ids=["syntax", "export", "parameters", "endless"],
 )
@@ -159,29 +161,29 @@ def test_obsolete_action_names_are_reported(sample: SampleService) -> None:
     """CCF's sample lets operators pass only actions that do not exist (CCF facts §6.5)."""
     source = changed('  "transition_node_to_trusted",\n  "remove_node",\n', '  "trust_node",\n  "retire_node",\n')
     found = try_constitution(source, OLD, sample)
-    assert of(found, Verdict.FAILS) == {("trust_node", "open service"), ("retire_node", "open service")}
+    assert with_verdict(found, Verdict.FAILS) == {("trust_node", "open service"), ("retire_node", "open service")}
 
 
 def test_a_proposal_that_stays_open_is_only_a_warning(sample: SampleService) -> None:
     found = try_constitution(changed('return "Accepted"', 'return "Open"'), OLD, sample)
-    assert of(found, Verdict.FAILS) == set()
-    assert ("remove_node", "open service") in of(found, Verdict.DOUBTFUL)
+    assert with_verdict(found, Verdict.FAILS) == set()
+    assert ("remove_node", "open service") in with_verdict(found, Verdict.DOUBTFUL)
 
 
 def test_ccf_6_cannot_validate_constitutions(sample: SampleService) -> None:
     setting = "set_constitution(args) { ccf.gov.validateConstitution(args.constitution); }, set_member(args) {"
     source = changed("set_member(args) {", setting)
-    assert of(try_constitution(source, CCFVersion(6, 0, 28), sample), Verdict.FAILS) == {
+    assert with_verdict(try_constitution(source, CCFVersion(6, 0, 28), sample), Verdict.FAILS) == {
         ("set_constitution", "open service")
     }
-    assert of(try_constitution(source, OLD, sample), Verdict.FAILS) == set()
+    assert with_verdict(try_constitution(source, OLD, sample), Verdict.FAILS) == set()
 
 
 @pytest.fixture
 def kubectl(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stub:
-    made = stub(tmp_path)
-    monkeypatch.setenv("KUBECTL", made.program)
-    return made
+    created = stub(tmp_path)
+    monkeypatch.setenv("KUBECTL", created.program)
+    return created
 
 
 def check(*options: str) -> int:
@@ -191,10 +193,10 @@ def check(*options: str) -> int:
 def test_the_command_fails_if_an_action_fails(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     assert check("--ccf-version", "7.0.6") == Exit.DONE
     assert check() == Exit.USAGE
-    said = capsys.readouterr()
-    assert "✗  set_member" in said.out
-    assert "3" in said.err
-    assert said.err == wording
+    output = capsys.readouterr()
+    assert "✗  set_member" in output.out
+    assert "3" in output.err
+    assert output.err == wording
     assert not (kubectl.root / "calls").exists()
 
 

@@ -22,7 +22,7 @@ from ccf_operator.cli.display.formatting import grouped, lineage, shorten, since
         (3 * 86400, "3d"),
     ],
 )
-def test_durations(seconds: float, text: str) -> None:
+def test_duration_is_formatted_in_units_that_suit_its_length(seconds: float, text: str) -> None:
     assert span(timedelta(seconds=seconds)) == text
 
 
@@ -39,5 +39,5 @@ def test_fingerprints_are_complete_for_comparison_and_short_elsewhere() -> None:
     assert shorten(f"node {digest}\n  is  new") == "node 01234567… is new"
 
 
-def test_lineages() -> None:
+def test_lineage_is_joined_with_plus_signs_or_shown_as_a_dash() -> None:
     assert (lineage([0, 1]), lineage([])) == ("0+1", "–")

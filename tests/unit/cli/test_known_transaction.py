@@ -29,12 +29,12 @@ VIEWS = [2] * 50 + [6] * 50 + [8] * 10
 
 def ledger(request):
     assert request.url.path == "/node/tx"
-    asked = TxID.parse(request.url.params["transaction_id"])
-    if asked.seqno <= len(VIEWS):
-        status = "Committed" if VIEWS[asked.seqno - 1] == asked.view else "Invalid"
+    requested = TxID.parse(request.url.params["transaction_id"])
+    if requested.seqno <= len(VIEWS):
+        status = "Committed" if VIEWS[requested.seqno - 1] == requested.view else "Invalid"
     else:
-        status = "Invalid" if asked.view < VIEWS[-1] else "Unknown"
-    return httpx.Response(200, json={"transaction_id": str(asked), "status": status})
+        status = "Invalid" if requested.view < VIEWS[-1] else "Unknown"
+    return httpx.Response(200, json={"transaction_id": str(requested), "status": status})
 
 
 async def checked(known, node=ledger, *, recovering=True, created=TxID(8, 101)):  # noqa: B008

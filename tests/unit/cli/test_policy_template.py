@@ -33,10 +33,10 @@ SETTINGS = {
 
 @pytest.fixture(autouse=True)
 def kubectl(tmp_path, monkeypatch):
-    made = stub(tmp_path)
-    monkeypatch.setenv("KUBECTL", made.program)
+    created = stub(tmp_path)
+    monkeypatch.setenv("KUBECTL", created.program)
     monkeypatch.chdir(tmp_path)
-    return made
+    return created
 
 
 def network(name="bank", **changes):
@@ -120,7 +120,7 @@ def test_unknown_field_in_the_cluster_is_an_error(kubectl, capsys):
     ],
     ids=["tag", "short-digest", "unknown-version", "no-dns-suffix"],
 )
-def test_warning_does_not_spoil_the_template(changes, capsys, wording):
+def test_template_is_still_printed_when_there_is_a_warning(changes, capsys, wording):
     assert from_file(network(**changes)) == Exit.DONE
     printed = capsys.readouterr()
     assert yaml.safe_load(printed.out)["kind"] == "Pod"

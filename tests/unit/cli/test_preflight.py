@@ -127,7 +127,7 @@ def test_backup_pods_follow_the_destination():
         ("pod.joiner", "The connection to the server was refused", {}, FAILURE),
     ],
 )
-def test_refused_dry_runs(check, error, context, expected):
+def test_refused_dry_run_is_classified_by_its_error_and_context(check, error, context, expected):
     assert results([judge_dry_run(check, "the pod", Refused(error), DryRunContext(**context))]) == [expected]
 
 
@@ -179,7 +179,7 @@ def quota_results(one, *, volumes=3, running=3, reserved=(), **fields):
         ({"pods": "9"}, {}, {}, [SKIPPED, SKIPPED]),
     ],
 )
-def test_quota_headroom(hard, used, state, expected):
+def test_quota_check_reports_insufficient_headroom(hard, used, state, expected):
     assert quota_results(quota_of(hard, used), **state) == expected
 
 
@@ -197,7 +197,7 @@ def test_quota_headroom(hard, used, state, expected):
         ("services.nodeports", "1", "0", 0, "NodePort", PASS),
     ],
 )
-async def test_services_are_tried_and_counted(name, hard, used, existing, kind, expected):
+async def test_missing_services_get_a_dry_run_and_count_against_the_quota(name, hard, used, existing, kind, expected):
     network = network_ref("bank", "prod", None)
     current = [one.manifest for one in service_samples(spec_with(), network)]
     lists = {"services": current[:existing], "resourcequotas": [quota_of({name: hard}, {name: used})]}
@@ -221,7 +221,7 @@ async def test_services_are_tried_and_counted(name, hard, used, existing, kind, 
         ({"scopeName": "PriorityClass", "operator": "DoesNotExist"}, True),
     ],
 )
-def test_quota_scopes(scope, applies):
+def test_scoped_quota_applies_only_to_matching_pods(scope, applies):
     scoped = quota_of({"pods": "1"}, {"pods": "0"}, scopeSelector={"matchExpressions": [scope]})
     assert quota_results(scoped)[0] is (FAILURE if applies else PASS)
 
@@ -279,7 +279,7 @@ def machines(zones):
         ),
     ],
 )
-def test_hosts_and_zones(zones, pods, used, expected):
+def test_placement_check_reports_too_few_hosts_or_zones(zones, pods, used, expected):
     spec = spec_with(pods=pods)
     found = placement.judge_placement(spec, rendered(spec)["pod.joiner"], status_with(machines=used), machines(zones))
     assert results(found) == expected
@@ -310,7 +310,7 @@ def test_the_fix_for_crowded_nodes_is_a_rebalance():
     assert [one.fix.partition("run: ")[2] for one in found] == [COMMANDS.plugin("rollout rebalance")] * 2
 
 
-def test_storage_classes():
+def test_storage_class_check_reports_a_missing_class_or_risky_settings():
     def default(name, created, **fields):
         marks = {"storageclass.kubernetes.io/is-default-class": "true"}
         return {"metadata": {"name": name, "annotations": marks, "creationTimestamp": created}, **fields}
@@ -329,7 +329,7 @@ def test_storage_classes():
     ("mode", "destination", "expected"),
     [("ReadWriteOnce", FILES, PASS), ("ReadWriteOncePod", SNAPSHOT, WARNING), ("ReadWriteOncePod", FILES, FAILURE)],
 )
-def test_access_modes(mode, destination, expected):
+def test_read_write_once_pod_fails_with_file_backups_and_warns_with_snapshots(mode, destination, expected):
     found = storage.judge_access_mode(Storage(access_mode=mode), [Destination.model_validate(destination)])
     assert results([found]) == [expected]
 
@@ -382,7 +382,7 @@ def test_crds_are_compared_with_the_operator_and_the_plugin():
         ({"binaryData": {"a.js": "a"}}, False, FAILURE),
     ],
 )
-def test_unusable_files(config_map, started, expected):
+def test_missing_or_malformed_constitution_config_map_is_reported(config_map, started, expected):
     assert results([members.judge_files(spec_with(), {"rules": config_map}, started=started)]) == [expected]
 
 
@@ -396,7 +396,7 @@ def test_unusable_files(config_map, started, expected):
         ({"restore": {"source": FILES}}, SKIPPED),
     ],
 )
-def test_initial_shares(fields, expected):
+def test_share_check_reports_too_few_recovery_members(fields, expected):
     assert results([members.judge_initial_shares(spec_with(**fields))]) == [expected]
 
 
@@ -432,7 +432,7 @@ REMEMBERED = schedule(verified={"name": "a", "txID": "2.9", "completedAt": NOW})
         ({"a": backup(1)}, {"s": schedule(conditions=[condition("Overdue", "True")])}, [PASS, FAILURE]),
     ],
 )
-def test_backups(backups, schedules, expected):
+def test_backup_checks_report_missing_old_damaged_or_overdue_backups(backups, schedules, expected):
     found = ledgers.Backups(backups, schedules)
     assert results([ledgers.judge_verified(found, "key", NOW), ledgers.judge_schedules(found, COMMANDS)]) == expected
 
@@ -448,7 +448,7 @@ def test_backups(backups, schedules, expected):
         ("Unknown", "LedgerUnchecked", WARNING),
     ],
 )
-def test_the_recoverable_condition(status, reason, expected):
+def test_volume_check_follows_the_recoverable_condition(status, reason, expected):
     found = NetworkStatus.model_validate({"conditions": [condition("Recoverable", status, reason)]})
     assert results([ledgers.judge_volumes(found, COMMANDS)]) == [expected]
 
@@ -507,7 +507,7 @@ def test_grouping_keeps_different_errors_and_results():
 
 
 @pytest.mark.parametrize("error", [None, "exceeded quota: q, requested: pods=1"], ids=["accepted", "full quota"])
-def test_output_of_dry_runs(error, wording):
+def test_dry_run_report_matches_the_golden_file_and_json_lists_every_pod(error, wording):
     sections = [Section("prod", "bank", [dry_run(check, error) for check in PURPOSES])]
     assert [one["id"] for one in document(sections)["findings"]] == list(PURPOSES)
     out = plain(100)
@@ -517,7 +517,7 @@ def test_output_of_dry_runs(error, wording):
     assert [line.rstrip() for line in captured.get().splitlines()] == wording
 
 
-def test_output(wording):
+def test_findings_are_reported_as_json_and_as_text(wording):
     overdue = ledgers.Backups({}, {"nightly": schedule(conditions=[condition("Overdue", "True")])})
     findings = [Finding("pod.probe", PASS, "It works."), ledgers.judge_schedules(overdue, COMMANDS)]
     sections = [Section("prod", None, [FORBIDDEN.finding("operator.running")]), Section("prod", "bank", findings)]

@@ -33,11 +33,11 @@ def test_a_namespace_without_networks_is_reported_as_skipped():
         ('(BadRequest): strict decoding error: unknown field "spec.node"', "kubectl explain"),
     ],
 )
-def test_the_fix_names_what_resolves_the_refusal(error, setting):
+def test_fix_for_a_refused_dry_run_names_the_setting_or_command(error, setting):
     assert setting in (judge_dry_run("pod.copier", "the pod", Refused(error), DryRunContext()).fix or "")
 
 
-def test_a_missing_operator_may_have_another_name():
+def test_fix_for_a_missing_operator_mentions_name_override():
     assert "nameOverride" in (installation.judge_operator([], "prod").fix or "")
 
 

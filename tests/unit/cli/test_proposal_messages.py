@@ -39,9 +39,9 @@ from unit.domain import given
 pytestmark = pytest.mark.component
 
 OURS, FORK, BEFORE = (generate_operator_member(name).certificate_pem for name in ("ours", "fork", "before"))
-RIGHT = gov_api.transition_service_to_open(OURS, BEFORE)
-WRONG = gov_api.transition_service_to_open(FORK, BEFORE)
-PEOPLE = [
+OPEN_EXPECTED = gov_api.transition_service_to_open(OURS, BEFORE)
+OPEN_FORK = gov_api.transition_service_to_open(FORK, BEFORE)
+MEMBERS = [
     ConsortiumMember("alice", "a" * 64, "Active", "Participant"),
     ConsortiumMember("bob", "b" * 64, "Active", "Participant"),
     ConsortiumMember("carol", "c" * 64, "Accepted", "Participant"),
@@ -65,18 +65,18 @@ def code(failure: pytest.ExceptionInfo[Failure]) -> Exit:
 
 def test_members_can_only_vote_against_a_fork() -> None:
     with pytest.raises(Failure) as refused:
-        proposal_messages.propose_actions(session(), [gov_api.trigger_snapshot(), WRONG])
+        proposal_messages.propose_actions(session(), [gov_api.trigger_snapshot(), OPEN_FORK])
     assert code(refused) is Exit.UNSAFE
     for source in (messages.YES, "export function vote () { return 1 < 2 }"):
         with pytest.raises(Failure) as refused:
-            proposal_messages.vote(session(), proposed(WRONG), "b" * 64, source, "a vote for")
+            proposal_messages.vote(session(), proposed(OPEN_FORK), "b" * 64, source, "a vote for")
         assert code(refused) is Exit.UNSAFE
     assert (
-        proposal_messages.vote(session(), proposed(WRONG), "b" * 64, messages.NO, "a vote against").request.type
+        proposal_messages.vote(session(), proposed(OPEN_FORK), "b" * 64, messages.NO, "a vote against").request.type
         == "ballot"
     )
     assert (
-        proposal_messages.vote(session(), proposed(RIGHT), "b" * 64, messages.YES, "a vote for").request.type
+        proposal_messages.vote(session(), proposed(OPEN_EXPECTED), "b" * 64, messages.YES, "a vote for").request.type
         == "ballot"
     )
 
@@ -96,9 +96,9 @@ async def test_members_cannot_accept_a_service_before_the_operator_requests_it(
     assert at.access.network.status.attempt is not None
     at.access.network.status.attempt.phase, at.access.network.status.attempt.reason = phase, reason
     signing: list[Callable[[], object]] = [
-        lambda: proposal_messages.propose_actions(at, [RIGHT]),
-        lambda: proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.YES, "a vote for"),
-        lambda: proposal_messages.recheck_actions(at, [RIGHT]),
+        lambda: proposal_messages.propose_actions(at, [OPEN_EXPECTED]),
+        lambda: proposal_messages.vote(at, proposed(OPEN_EXPECTED), "b" * 64, messages.YES, "a vote for"),
+        lambda: proposal_messages.recheck_actions(at, [OPEN_EXPECTED]),
     ]
     for sign in signing:
         with pytest.raises(Failure) as refused:
@@ -108,12 +108,12 @@ async def test_members_cannot_accept_a_service_before_the_operator_requests_it(
         await proposal_messages.check_shares_needed(at)
     assert code(refused) is Exit.NOT_NOW
     assert str(refused.value) == wording
-    assert proposal_messages.vote(at, proposed(RIGHT), "b" * 64, messages.NO, "a vote against")
+    assert proposal_messages.vote(at, proposed(OPEN_EXPECTED), "b" * 64, messages.NO, "a vote against")
     assert proposal_messages.propose_actions(at, [gov_api.trigger_snapshot()])
 
 
 async def test_a_proposal_prepared_for_the_service_of_an_earlier_attempt_is_not_sent(wording) -> None:
-    prepared = await proposal_messages.supported_actions(session(), messages.proposal([RIGHT], 7))
+    prepared = await proposal_messages.supported_actions(session(), messages.proposal([OPEN_EXPECTED], 7))
     proposal_messages.recheck_actions(session(), prepared)
     later = replace(session(), expected=Expected(FORK, key_fingerprint(FORK), key_fingerprint(BEFORE)))
     with pytest.raises(Failure) as refused:
@@ -145,13 +145,13 @@ def test_a_failed_check_prevents_signing() -> None:
 
 def test_closed_proposals_refuse_votes_and_only_the_proposer_can_withdraw() -> None:
     with pytest.raises(Failure) as refused:
-        proposal_messages.vote(session(), proposed(RIGHT, state="Accepted"), "b" * 64, messages.YES, "")
+        proposal_messages.vote(session(), proposed(OPEN_EXPECTED, state="Accepted"), "b" * 64, messages.YES, "")
     assert code(refused) is Exit.NOT_NOW
     with pytest.raises(Failure) as refused:
-        proposal_messages.withdraw(session(), proposed(RIGHT), "b" * 64)
+        proposal_messages.withdraw(session(), proposed(OPEN_EXPECTED), "b" * 64)
     assert code(refused) is Exit.REFUSED
-    made = proposal_messages.withdraw(session(), proposed(RIGHT), "a" * 64)
-    assert made.request.proposal_id == "1234" * 16
+    withdrawal = proposal_messages.withdraw(session(), proposed(OPEN_EXPECTED), "a" * 64)
+    assert withdrawal.request.proposal_id == "1234" * 16
 
 
 def test_the_signing_summary_lists_each_action(wording) -> None:
@@ -160,11 +160,13 @@ def test_the_signing_summary_lists_each_action(wording) -> None:
     _, second, _ = proposal
     assert "abababab" in second
     assert proposal == wording
-    what, *would = proposal_messages.vote(session(), proposed(*actions), "b" * 64, messages.NO, "a vote against").lines
+    what, *action_lines = proposal_messages.vote(
+        session(), proposed(*actions), "b" * 64, messages.NO, "a vote against"
+    ).lines
     assert "12341234" in what
     assert "aaaaaaaa" in what
-    assert [what, *would] == wording
-    assert len(would) == len(actions)
+    assert [what, *action_lines] == wording
+    assert len(action_lines) == len(actions)
 
 
 def test_the_follow_up_message_depends_on_the_response() -> None:
@@ -181,14 +183,14 @@ def test_the_follow_up_message_depends_on_the_response() -> None:
 
 
 @pytest.mark.parametrize(("state", "ballots"), [("Accepted", 2), ("Open", 1), ("Dropped", 3)])
-def test_the_result_of_a_ballot(state: str, ballots: int, wording) -> None:
+def test_ballot_result_fits_on_one_line(state: str, ballots: int, wording) -> None:
     reply = {"proposalState": state, "ballotCount": ballots, "proposalId": "ab" * 32}
-    told = outcome(messages.ballot("m" * 64, "ab" * 32, messages.YES, 7), reply)
-    assert told == wording
-    assert len(told) < 78, "a line of a terminal"
+    message = outcome(messages.ballot("m" * 64, "ab" * 32, messages.YES, 7), reply)
+    assert message == wording
+    assert len(message) < 78, "a line of a terminal"
 
 
-def test_signing_results_as_json() -> None:
+def test_json_signing_result_includes_the_txid_and_the_response() -> None:
     done = SigningResult(messages.ballot("m" * 64, "ab", messages.YES, 7), Answer(200, {"ballotCount": 1}, "2.7"))
     assert document("bank", "m" * 64, [done]) == {
         "network": "bank",
@@ -207,13 +209,13 @@ def text(what: object) -> str:
 
 def test_the_members_section_shows_votes_and_inactive_members(wording) -> None:
     ballots = Ballots(proposed(gov_api.remove_node("ab" * 32)), ("a" * 64,))
-    shown = text(members_section(Governance(tuple(PEOPLE), 2, (ballots,))))
+    shown = text(members_section(Governance(tuple(MEMBERS), 2, (ballots,))))
     assert [shown.count(name) for name in ("bob", "carol")] == [1, 1], "carol is not active, so no vote is awaited"
     assert shown == wording
 
 
 SHARES = SharesStatus(submitted=1, threshold=2, reported_by=["bob"])
-WRITTEN = GovernanceStatus(
+GOVERNANCE_STATUS = GovernanceStatus(
     service="1" * 64,
     recovery_threshold=2,
     members=MembersStatus(active=2, total=3, not_active=["carol"], recovery=["alice", "bob"]),
@@ -228,17 +230,17 @@ WRITTEN = GovernanceStatus(
 
 
 def test_shares_are_shown_as_reported(wording) -> None:
-    shown = " ".join(text(members_section(Governance(tuple(PEOPLE), 2, (), SHARES))).split())
+    shown = " ".join(text(members_section(Governance(tuple(MEMBERS), 2, (), SHARES))).split())
     assert "bob" in shown
     assert "alice" not in shown
-    none = text(members_section(Governance(tuple(PEOPLE), 2, (), SharesStatus(threshold=2))))
-    unknown = text(members_section(Governance(tuple(PEOPLE), 2)))
+    none = text(members_section(Governance(tuple(MEMBERS), 2, (), SharesStatus(threshold=2))))
+    unknown = text(members_section(Governance(tuple(MEMBERS), 2)))
     assert len(unknown) < len(none)
     assert [shown, none, unknown] == wording
 
 
 def test_offline_governance_comes_from_the_status(wording) -> None:
-    shown = text(governance_status_section(WRITTEN))
+    shown = text(governance_status_section(GOVERNANCE_STATUS))
     for fact in ("carol", "abababab", "do it", "alice", "bob", "11"):
         assert fact in shown
     assert shown == wording
@@ -249,9 +251,9 @@ def test_a_governance_read_error_is_shown() -> None:
 
 
 def test_a_proposal_that_would_open_a_fork_is_marked() -> None:
-    for action, is_fork in ((WRONG, True), (RIGHT, False)):
-        shown = " ".join(text(proposal_section(Ballots(proposed(action), ()), PEOPLE, session())).split())
-        assert (shorten(opening_problem([WRONG], session().expected)) in shown) is is_fork
+    for action, is_fork in ((OPEN_FORK, True), (OPEN_EXPECTED, False)):
+        shown = " ".join(text(proposal_section(Ballots(proposed(action), ()), MEMBERS, session())).split())
+        assert (shorten(opening_problem([OPEN_FORK], session().expected)) in shown) is is_fork
 
 
 TRUST = gov_api.transition_node_to_trusted(given.node_id("j"), "260101000000Z")

@@ -8,7 +8,7 @@ from ccf_operator.cli.governance.recoverability import recoverability
 ROLES = {"P": "Participant", "O": "Owner", "N": "NonParticipant", "p": "Participant"}
 
 
-def people(roles: str) -> list[ConsortiumMember]:
+def members_with_roles(roles: str) -> list[ConsortiumMember]:
     """Return one member for each role letter. Lower case means that the member has not acknowledged the state."""
     status = {True: "Active", False: "Accepted"}
     return [ConsortiumMember(f"{role}{n}", f"{n}", status[role.isupper()], ROLES[role]) for n, role in enumerate(roles)]
@@ -28,10 +28,10 @@ def people(roles: str) -> list[ConsortiumMember]:
         ("PP", None, "dim", []),
     ],
 )
-def test_recoverability_by_roles_and_threshold(
+def test_recoverability_depends_on_member_roles_and_the_threshold(
     roles: str, threshold: int | None, style: str, needed: list[str], wording
 ) -> None:
-    found = recoverability(people(roles), threshold)
+    found = recoverability(members_with_roles(roles), threshold)
     assert found.style == style
     assert all(name in found.words for name in needed)
     assert found.words == wording

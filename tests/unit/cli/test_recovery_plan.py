@@ -28,8 +28,8 @@ from unit.domain.recovery.both_services import both, both_lost, seen_both
 from unit.domain.world import World
 
 
-def commands(made: RecoveryPlan) -> list[str]:
-    return [command for command, _ in made.choices]
+def commands(result: RecoveryPlan) -> list[str]:
+    return [command for command, _ in result.choices]
 
 
 @pytest.mark.parametrize("name", WORLDS)
@@ -41,10 +41,10 @@ def test_a_plan_that_needs_approval_shows_the_loss_and_the_options() -> None:
     observed = observe(phases.awaiting_approval())
     attempt = observed.network.status.attempt
     assert attempt is not None
-    made = plan(observed.network, ["--context", "prod"])
-    assert list(made.possible_loss) == attempt.possible_loss
+    result = plan(observed.network, ["--context", "prod"])
+    assert list(result.possible_loss) == attempt.possible_loss
     assert attempt.possible_loss
-    assert commands(made) == [
+    assert commands(result) == [
         "kubectl ccf recovery approve bank --context prod",
         "kubectl ccf recovery abort bank --context prod",
     ]
@@ -54,12 +54,12 @@ def test_manual_mode_reports_no_loss_and_offers_other_volumes() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())
     world.settle()
-    made = plan(observe(world).network)
-    assert made.possible_loss == ()
-    assert sum("recovery pin bank bank-ledger" in command for command in commands(made)) == 2
+    result = plan(observe(world).network)
+    assert result.possible_loss == ()
+    assert sum("recovery pin bank bank-ledger" in command for command in commands(result)) == 2
 
 
-def test_no_loss_is_not_claimed_before_all_candidates_finish(wording) -> None:
+def test_plan_does_not_rule_out_data_loss_before_all_candidates_finish(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt
     assert attempt is not None
@@ -94,16 +94,16 @@ def rendered(observed: ObservedNetwork) -> str:
 
 def test_no_options_are_offered_while_there_is_a_quorum(wording) -> None:
     for name in ("running", "degraded", "awaiting open"):
-        made = plan(observe(WORLDS[name]()).network)
-        assert made.choices == ()
-        assert made.now == wording
+        result = plan(observe(WORLDS[name]()).network)
+        assert result.choices == ()
+        assert result.now == wording
 
 
 def test_the_operator_waits_while_quorum_loss_is_only_suspected(wording) -> None:
     assert plan(observe(phases.suspected()).network).now == wording
 
 
-def test_options_after_an_abort_and_for_orphaned_volumes() -> None:
+def test_plan_offers_resume_after_an_abort_and_adopt_or_ignore_for_orphaned_volumes() -> None:
     assert commands(plan(observe(phases.paused()).network)) == ["kubectl ccf recovery resume bank"]
     assert commands(plan(observe(phases.volumes_found()).network)) == [
         "kubectl ccf recovery adopt bank",
@@ -125,9 +125,9 @@ def test_each_of_several_services_has_its_own_adopt_command() -> None:
 def test_no_decision_is_possible_while_volumes_are_read(wording) -> None:
     world = phases.volumes_being_read()
     observed = observe(world)
-    made = plan(observed.network)
-    assert made.choices == ()
-    assert made.now == wording
+    result = plan(observed.network)
+    assert result.choices == ()
+    assert result.now == wording
     for made_by in (decisions.adopt_decision, lambda network, *_: decisions.ignore_decision(network, None)):
         with pytest.raises(Failure) as raised:
             made_by(observed.network, None, None)
@@ -140,9 +140,9 @@ def test_no_decision_is_possible_while_volumes_are_read(wording) -> None:
 
 def test_a_started_recovery_can_be_cancelled_until_nodes_are_terminated() -> None:
     world = phases.ending()
-    made = plan(observe(world).network)
-    assert "drill of March" in made.why[0]
-    assert commands(made) == ["kubectl ccf recovery abort bank"]
+    result = plan(observe(world).network)
+    assert "drill of March" in result.why[0]
+    assert commands(result) == ["kubectl ccf recovery abort bank"]
     assert applied(world, decisions.abort_decision(observe(world).network, None)) == "Applied"
     assert world.deleted_running == []
     late = phases.ending()
@@ -175,11 +175,11 @@ def test_the_screen_shows_the_decision_that_started_an_attempt() -> None:
 
 
 def test_two_running_services_offer_approve_and_abort() -> None:
-    asked = decide(seen_both(both())).status
-    network = Network("bank", "default", UID, {}, asked)
-    made = plan(network)
-    assert commands(made) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
-    assert made.possible_loss
+    status = decide(seen_both(both())).status
+    network = Network("bank", "default", UID, {}, status)
+    result = plan(network)
+    assert commands(result) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
+    assert result.possible_loss
     for decision in (decisions.approve_decision(network, None), decisions.abort_decision(network, None)):
         made_by = DecisionView(
             "word",
@@ -187,14 +187,14 @@ def test_two_running_services_offer_approve_and_abort() -> None:
             at(11),
             CCFRecoveryDecisionSpec(network="bank", token=decision.token, action=decision.action),
         )
-        effects = decide(replace(seen_both(asked, after=11), decisions=(made_by,))).effects
+        effects = decide(replace(seen_both(status, after=11), decisions=(made_by,))).effects
         assert [e.state.value for e in effects if isinstance(e, AnswerDecision)] == ["Applied"]
 
 
 def test_two_lost_services_offer_approve_and_abort() -> None:
-    made = plan(Network("bank", "default", UID, {}, both_lost("2.9999").status))
-    assert commands(made) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
-    assert "2.9999" in made.possible_loss[0]
+    result = plan(Network("bank", "default", UID, {}, both_lost("2.9999").status))
+    assert commands(result) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
+    assert "2.9999" in result.possible_loss[0]
 
 
 @pytest.mark.parametrize("name", ["awaiting open", "recovering", "awaiting members", "ending"])
@@ -255,12 +255,12 @@ def test_decisions_that_do_not_apply_are_refused() -> None:
 def test_the_manifest_matches_the_one_in_the_operator_instructions() -> None:
     world = phases.awaiting_approval()
     network = observe(world).network
-    made = decisions.manifest(network, decisions.approve_decision(network, None))
+    result = decisions.manifest(network, decisions.approve_decision(network, None))
     observed = world.observe()
-    told = NetworkCommands(observed.name, observed.namespace).decide(Action.APPROVE, made["spec"]["token"])
-    made["metadata"].pop("namespace")
-    assert str(made).replace("'", '"') in told
-    assert made["kind"] == labels.DECISION_KIND
+    instructions = NetworkCommands(observed.name, observed.namespace).decide(Action.APPROVE, result["spec"]["token"])
+    result["metadata"].pop("namespace")
+    assert str(result).replace("'", '"') in instructions
+    assert result["kind"] == labels.DECISION_KIND
 
 
 @pytest.mark.parametrize("mode", ["Automatic", "Disabled"])
@@ -273,9 +273,9 @@ def test_the_plan_protects_a_ledger_that_exists_only_in_a_pod(mode, wording) -> 
     world.settle()
     network = observe(world).network
     assert network.status.reason == Reason.LEDGER_NOT_ON_VOLUME
-    made = plan(network)
-    assert network.status.next_step in made.now
-    assert commands(made) == []
+    result = plan(network)
+    assert network.status.next_step in result.now
+    assert commands(result) == []
     out = plain(80)
     with out.capture() as captured:
         out.print(render_start_effects(network))

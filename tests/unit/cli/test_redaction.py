@@ -15,6 +15,6 @@ def test_only_private_keys_and_tokens_are_removed() -> None:
     clean = redact(text)
     assert member.certificate_pem in clean
     assert "committed 4.1207" in clean
-    beside_the_certificate = clean.replace(member.certificate_pem, "")  # base64 can contain any of the strings
+    without_certificate = clean.replace(member.certificate_pem, "")  # base64 can contain any of the strings
     for secret in ("PRIVATE KEY", "abcdefghijklmnop", "eyJ", "hunter22", "0123456789"):
-        assert secret not in beside_the_certificate
+        assert secret not in without_certificate

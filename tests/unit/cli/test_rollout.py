@@ -85,7 +85,7 @@ def test_replace_adds_the_node_and_drops_nodes_that_are_gone(wording) -> None:
     assert str(refused.value) == wording
 
 
-def test_the_rollout_description(wording) -> None:
+def test_rollout_description_shows_the_phase_progress_images_and_message(wording) -> None:
     lines = describe(rollout(message="they crash"))
     assert all(fact in " ".join(lines) for fact in ("Stopped", "1", "3", "ccf:7", "ccf:8", "they crash"))
     assert len(lines) == 3

@@ -46,7 +46,7 @@ def test_the_phase_and_object_names_are_not_truncated(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", WORLDS)
-def test_the_screen_of_each_phase(name: str, wording) -> None:
+def test_screen_of_each_phase_matches_the_golden_file(name: str, wording) -> None:
     assert shown(observe(WORLDS[name]()), 120) == wording
 
 
@@ -101,7 +101,7 @@ def test_the_trust_command_is_shown_once(flags: tuple[str, ...]) -> None:
     assert " ".join(("kubectl ccf trust bank", *flags)) in text
 
 
-def test_steps_are_not_broken_apart() -> None:
+def test_recovery_step_and_its_duration_stay_on_one_line() -> None:
     text = shown(observe(phases.awaiting_members()))
     assert re.search(r"recovered \+[\d.]+s", text)
     assert re.search(r"losers gone \+[\d.]+s", text)
@@ -110,10 +110,10 @@ def test_steps_are_not_broken_apart() -> None:
 def test_a_taint_command_is_shown_for_each_unreachable_kubernetes_node() -> None:
     observed = observe(phases.suspected())
     answering = {name for name, answers in observed.node_answers.items() if answers.reached}
-    silent = [r.machine.name for r in observed.network.status.nodes if r.machine and r.name not in answering]
+    unreachable = [r.machine.name for r in observed.network.status.nodes if r.machine and r.name not in answering]
     text = shown(observed, 160, "--context", "prod")
-    assert len(silent) == 2
-    for machine in silent:
+    assert len(unreachable) == 2
+    for machine in unreachable:
         taint = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
         assert f"kubectl taint node {machine} {taint} --context prod" in text
     assert text.count("kubectl taint") == 2
@@ -310,15 +310,17 @@ def test_a_foreign_pod_is_highlighted(wording) -> None:
 def test_the_operator_member_condition_is_shown(status: str, wording) -> None:
     observed = observe(phases.running())
     before = shown(observed)
-    said = Condition(
+    condition = Condition(
         type="OperatorMemberUsable",
         status=status,
         reason="SecretMissing",
         message="Secret bank-operator does not exist",
         last_transition_time=observed.now,
     )
-    of = observed.network.status.model_copy(update={"conditions": [*observed.network.status.conditions, said]})
-    text = shown(ObservedNetwork(replace(observed.network, status=of), {}, observed.now))
-    [added] = [line for line in text.splitlines() if said.message in line]
+    updated = observed.network.status.model_copy(
+        update={"conditions": [*observed.network.status.conditions, condition]}
+    )
+    text = shown(ObservedNetwork(replace(observed.network, status=updated), {}, observed.now))
+    [added] = [line for line in text.splitlines() if condition.message in line]
     assert added not in before
     assert added == wording

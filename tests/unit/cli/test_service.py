@@ -21,7 +21,7 @@ def winner_of(observed: ObservedNetwork) -> str:
     return attempt.winner.node
 
 
-def bad(observed: ObservedNetwork, node: str, **node_answers: NodeAnswers) -> list[str]:
+def failed_checks(observed: ObservedNetwork, node: str, **node_answers: NodeAnswers) -> list[str]:
     answers = {**observed.node_answers, **node_answers}
     found = check(observed.network, expected_service(observed.network), node, answers)
     return [one.what for one in found if one.finding is ServiceFinding.BAD]
@@ -33,10 +33,10 @@ def doubts(found: list[Check]) -> list[str]:
 
 def test_new_and_recovered_services_pass_the_checks() -> None:
     fresh = observe(phases.awaiting_open())
-    assert bad(fresh, next(iter(fresh.node_answers))) == []
+    assert failed_checks(fresh, next(iter(fresh.node_answers))) == []
     recovered = observe(phases.awaiting_members())
     for node in recovered.node_answers:
-        assert bad(recovered, node) == []
+        assert failed_checks(recovered, node) == []
 
 
 def test_no_service_is_expected_before_it_exists_or_a_winner_is_selected() -> None:
@@ -56,18 +56,18 @@ def forged(observed: ObservedNetwork, **network: object) -> NodeAnswers:
 def test_another_service_on_the_right_node_is_a_fork(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
-    found = bad(observed, node, **{node: forged(observed, service_key="f" * 64)})
-    [said] = found
-    assert "ffffffff" in said
-    assert digest(f"service of {node}")[:8] in said
-    assert said == wording
+    found = failed_checks(observed, node, **{node: forged(observed, service_key="f" * 64)})
+    [message] = found
+    assert "ffffffff" in message
+    assert digest(f"service of {node}")[:8] in message
+    assert message == wording
 
 
 @pytest.mark.parametrize("changed", [{"recovery_count": 7}, {"create_tx_id": None}])
 def test_a_different_recovery_is_refused(changed: dict[str, object]) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
-    assert len(bad(observed, node, **{node: forged(observed, **changed)})) == 1
+    assert len(failed_checks(observed, node, **{node: forged(observed, **changed)})) == 1
 
 
 @pytest.mark.parametrize("key", [None, "e" * 64])
@@ -75,21 +75,21 @@ def test_a_wrong_previous_service_is_refused(key: str | None, wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     answers = replace(observed.node_answers[node], previous_identity_key=key)
-    [found] = bad(observed, node, **{node: answers})
+    [found] = failed_checks(observed, node, **{node: answers})
     assert found == wording
 
 
 def test_a_wrong_node_identity_is_refused() -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
-    assert bad(observed, node, **{node: replace(observed.node_answers[node], node_id="d" * 64)})
-    assert bad(observed, node, **{node: replace(observed.node_answers[node], impostor=True)})
+    assert failed_checks(observed, node, **{node: replace(observed.node_answers[node], node_id="d" * 64)})
+    assert failed_checks(observed, node, **{node: replace(observed.node_answers[node], impostor=True)})
 
 
 def test_a_node_that_does_not_report_its_service_is_refused() -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
-    assert bad(observed, node, **{node: replace(observed.node_answers[node], network=None, nodes=())})
+    assert failed_checks(observed, node, **{node: replace(observed.node_answers[node], network=None, nodes=())})
 
 
 def test_unknown_nodes_in_the_offered_service_are_refused() -> None:
@@ -97,7 +97,7 @@ def test_unknown_nodes_in_the_offered_service_are_refused() -> None:
     node = winner_of(observed)
     trusted = next(row for row in observed.node_answers[node].nodes if row.status == "Trusted")
     stranger = replace(trusted, node_id="c" * 64)
-    [found] = bad(
+    [found] = failed_checks(
         observed,
         node,
         **{node: replace(observed.node_answers[node], nodes=(*observed.node_answers[node].nodes, stranger))},
@@ -109,24 +109,24 @@ def test_a_foreign_pod_is_refused_as_a_target_and_reported_otherwise(wording) ->
     observed = observe(phases.awaiting_members(), "bank-fork")
     node = winner_of(observed)
     fork = replace(forged(observed, service_key="f" * 64), node_id="b" * 64)
-    found = bad(observed, "bank-fork", **{"bank-fork": fork})
+    found = failed_checks(observed, "bank-fork", **{"bank-fork": fork})
     assert any("bank-fork" in one for one in found)
     assert found == wording
-    beside = check(
+    winner_checks = check(
         observed.network, expected_service(observed.network), node, {**observed.node_answers, "bank-fork": fork}
     )
-    [doubt] = doubts(beside)
+    [doubt] = doubts(winner_checks)
     assert "bank-fork" in doubt
     assert "ffffffff" in doubt
     assert doubt == wording
-    assert not [one for one in beside if one.finding is ServiceFinding.BAD]
+    assert not [one for one in winner_checks if one.finding is ServiceFinding.BAD]
 
 
 def test_signing_is_refused_while_other_candidates_may_run(wording) -> None:
     observed = observe(phases.awaiting_members())
     assert observed.network.status.attempt is not None
     observed.network.status.attempt.timeline.losers_gone_at = None
-    [found] = bad(observed, winner_of(observed))
+    [found] = failed_checks(observed, winner_of(observed))
     assert found == wording
 
 
@@ -136,7 +136,7 @@ def test_a_node_with_an_unrecorded_key_is_refused(wording) -> None:
     record = observed.network.status.node(node)
     assert record is not None
     record.node_id = None
-    found = bad(observed, node)
+    found = failed_checks(observed, node)
     assert any(node in one for one in found)
     assert found == wording
 
@@ -145,7 +145,9 @@ def test_a_replaced_pod_is_refused(wording) -> None:
     observed = observe(phases.awaiting_members())
     node = winner_of(observed)
     pods = {**observed.network.pods, node: replace(observed.network.pods[node], uid="another")}
-    found = bad(ObservedNetwork(replace(observed.network, pods=pods), observed.node_answers, observed.now), node)
+    found = failed_checks(
+        ObservedNetwork(replace(observed.network, pods=pods), observed.node_answers, observed.now), node
+    )
     assert any(node in one for one in found)
     assert found == wording
 
@@ -157,7 +159,7 @@ def test_an_inconsistent_winner_txid_is_refused(lie: str, wording) -> None:
     assert attempt is not None
     assert attempt.winner is not None
     attempt.winner = Winner.model_validate({**attempt.winner.model_dump(), "tx_id": lie})
-    [found] = bad(observed, winner_of(observed))
+    [found] = failed_checks(observed, winner_of(observed))
     assert found == wording
 
 
@@ -171,7 +173,7 @@ def test_standing_approval_is_shown_to_members_and_fails_no_check() -> None:
     node = winner_of(observed)
     [doubt] = doubts(check(observed.network, expected_service(observed.network), node, observed.node_answers))
     assert doubt.startswith("The standing approval approved this possible data loss: ")
-    assert bad(observed, node) == []
+    assert failed_checks(observed, node) == []
 
 
 def test_members_see_the_approved_data_loss(wording) -> None:
@@ -184,5 +186,5 @@ def test_members_see_the_approved_data_loss(wording) -> None:
     node = winner_of(observed)
     found = doubts(check(observed.network, expected_service(observed.network), node, observed.node_answers))
     assert loss
-    assert all(one in said for one, said in zip(loss, found, strict=True))
+    assert all(one in message for one, message in zip(loss, found, strict=True))
     assert found == wording

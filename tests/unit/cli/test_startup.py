@@ -43,7 +43,7 @@ def test_a_mistyped_command_gets_a_suggestion(capsys):
     assert "'status'" in capsys.readouterr().err
 
 
-def test_the_version_flag(capsys):
+def test_version_flag_prints_the_plugin_version(capsys):
     assert run(["--version"]) == Exit.DONE
     assert capsys.readouterr().out == f"kubectl-ccf {__version__}\n"
 

@@ -22,9 +22,9 @@ def test_untrusted_text_cannot_control_the_terminal(capsys: pytest.CaptureFixtur
     grid.add_row(words)
     console().print(marked("-", words), grid, Text(words))
     error_console().print(f"error: {words}", style="bad", soft_wrap=True)
-    said = capsys.readouterr()
-    assert " ".join(said.out.split()).count("␛[1A␛[2K- make a snapshot") == 3
-    assert "\x1b" not in said.out + said.err
+    output = capsys.readouterr()
+    assert " ".join(output.out.split()).count("␛[1A␛[2K- make a snapshot") == 3
+    assert "\x1b" not in output.out + output.err
 
 
 def test_styles_are_not_escaped(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
@@ -46,13 +46,13 @@ def luminance(red: int, green: int, blue: int) -> float:
 def test_colours_are_readable_on_light_and_dark_backgrounds(style: str, background: tuple[int, int, int]) -> None:
     colour = plain().get_style(style).color
     assert colour is not None
-    light, unreachable = sorted((luminance(*colour.get_truecolor()), luminance(*background)), reverse=True)
-    assert (light + 0.05) / (unreachable + 0.05) >= 3.5
+    light, dark = sorted((luminance(*colour.get_truecolor()), luminance(*background)), reverse=True)
+    assert (light + 0.05) / (dark + 0.05) >= 3.5
 
 
 def test_a_truncated_action_reports_the_omitted_length(wording) -> None:
-    said = describe_action({"name": "odd", "args": {"a": "z" * 1000}}, {})
-    assert "709" in said, "how many characters are left out"
-    assert said.rpartition("zz")[2] == wording
+    output = describe_action({"name": "odd", "args": {"a": "z" * 1000}}, {})
+    assert "709" in output, "how many characters are left out"
+    assert output.rpartition("zz")[2] == wording
     assert describe_action({"name": "odd", "args": {"a": "b"}}, {}) == 'odd {"a": "b"}'
     assert plain().color_system is None

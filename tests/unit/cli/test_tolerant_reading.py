@@ -1,4 +1,4 @@
-"""The plugin reads what a newer operator wrote, and does not sign on a guess."""
+"""The plugin reads a status from a newer operator, and refuses to sign if that depends on an unknown value."""
 
 from __future__ import annotations
 
@@ -78,18 +78,18 @@ def test_a_backup_may_have_unknown_values_and_an_unknown_destination() -> None:
         assert value_at(read.model_dump(mode="json", by_alias=True), path) in (NEW, "Other")
 
 
-def test_a_malformed_status_is_refused_by_the_name_of_its_field() -> None:
+def test_error_for_a_malformed_status_names_the_field() -> None:
     with pytest.raises(Failure, match=r"counters\.nextNode") as refused:
         network_with({"counters": {"nextNode": "many"}})
     assert refused.value.code is Exit.CLUSTER
 
 
 def test_members_do_not_accept_a_service_in_an_unknown_step(wording) -> None:
-    asked = phases.network_object(phases.awaiting_members())["status"]
-    new_reason = with_value(asked, ("attempt", "reason"), NEW)
+    awaiting = phases.network_object(phases.awaiting_members())["status"]
+    new_reason = with_value(awaiting, ("attempt", "reason"), NEW)
     require_members_requested(network_with(new_reason))
     for status in (
-        with_value(asked, ("attempt", "phase"), NEW),
+        with_value(awaiting, ("attempt", "phase"), NEW),
         with_value(new_reason, ("requiredAction", "kind"), NEW),
         with_value(new_reason, ("requiredAction",), None),
     ):
@@ -114,7 +114,7 @@ def test_members_do_not_trust_a_joiner_on_an_unknown_state(path) -> None:
         require_viable_joiners(network, trust)
 
 
-def test_abort_ignores_unknown_fields_of_the_spec_but_does_not_restore_half_of_the_settings(wording) -> None:
+def test_abort_ignores_unknown_spec_fields_but_refuses_unknown_saved_settings(wording) -> None:
     revision, settings = Revision(image="ccf:7"), revision_settings(given.spec(worker_threads=1))
     spec = given.spec(worker_threads=2).model_dump(mode="json", by_alias=True, exclude_none=True)
     spec |= {"addedLater": 1, "recovery": {"mode": NEW}}

@@ -1,4 +1,4 @@
-"""Command lines with --url that are decided without a service."""
+"""Tests command lines with --url that need no running service."""
 
 from __future__ import annotations
 
@@ -80,14 +80,14 @@ def test_an_invalid_command_line_names_the_problem(url, capsys, line, named):
 
 
 @pytest.mark.parametrize("status", ['{"lastDecision": null}', '{"verdict": "Refused", "witnessed": {}}'])
-def test_the_status_of_an_agent_is_not_called_a_damaged_state(url, capsys, status):
+def test_agent_status_given_as_a_witness_file_is_not_reported_as_damaged(url, capsys, status):
     Path("status.json").write_text(status)
     assert run(f"open --url {url} {KEYS} --witness status.json".split()) == Exit.USAGE
     error = capsys.readouterr().err
     assert ("state.json" in error, "damaged" in error) == (True, False)
 
 
-def test_an_address_without_endpoints_is_not_ready(url, capsys, wording):
+def test_address_without_endpoints_is_reported_as_unreachable(url, capsys, wording):
     assert run(f"open --url {url} {KEYS} --known-service cert.pem".split()) == Exit.UNREACHABLE
     problem, fix = capsys.readouterr().err.replace(url, "URL").splitlines()
     assert [problem.partition(": no CCF")[0], fix] == wording

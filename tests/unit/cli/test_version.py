@@ -54,7 +54,9 @@ def readable(monkeypatch):
         pytest.param({ALL: [pod()]}, ["--client"], "Skipped", [], id="client"),
     ],
 )
-def test_versions(readable, capsys, wording, scopes, flags, lookup, versions):
+def test_version_command_reports_the_plugin_and_the_visible_operators(
+    readable, capsys, wording, scopes, flags, lookup, versions
+):
     readable.update(scopes)
     assert run(["version", *flags, "-o", "json"]) == Exit.DONE
     shown = json.loads(capsys.readouterr().out)
@@ -64,7 +66,7 @@ def test_versions(readable, capsys, wording, scopes, flags, lookup, versions):
     assert "".join(capsys.readouterr()) == wording
 
 
-def test_the_json_keys_of_an_operator(readable, capsys):
+def test_json_output_includes_the_operator_version_chart_image_and_pod(readable, capsys):
     readable[ALL] = [pod(":0.1.0")]
     assert run(["version", "-o", "json"]) == Exit.DONE
     assert json.loads(capsys.readouterr().out)["operators"] == [
@@ -100,5 +102,5 @@ def test_the_plugin_version_is_shown_without_a_cluster(kubectl, monkeypatch, tmp
         ("operator:latest", None),
     ],
 )
-def test_the_version_in_an_image_name(image, expected):
+def test_operator_version_is_parsed_from_the_image_tag(image, expected):
     assert OperatorPod("namespace", "name", image, None).version == expected

@@ -56,7 +56,7 @@ def test_a_successor_of_a_verified_successor_passes():
     assert not_passed(check_recovered(second, witnessed(), POLICY, NOW, also_previous=[identity("new").key])) == {}
 
 
-def test_missing_knowledge_is_unknown(wording):
+def test_checks_are_unknown_without_witnessed_data(wording):
     unknown = dict.fromkeys(["JoinPolicy", "NoRollback", "Governance"], "Unknown")
     assert not_passed(check_recovered(view(), witnessed(tx_id=None, governance=None), POLICY, NOW)) == unknown
     findings = check_recovered(view(), None, POLICY, NOW)

@@ -33,7 +33,7 @@ CHANGES = {
 
 
 @pytest.mark.parametrize("case", CHANGES)
-def test_a_change_of_the_rules_fails(case, wording):
+def test_governance_change_fails_the_check(case, wording):
     known, found = CHANGES[case]
     assert check_governance(known, known).result == "Passed"
     finding = check_governance(found, known)

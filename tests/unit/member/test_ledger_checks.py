@@ -22,7 +22,7 @@ from unit.member.views import CREATED, id_of, view, witnessed
         ("old", None, "old", "Unknown"),
     ],
 )
-def test_the_service_must_come_from_the_known_one(previous, known, also, result, wording):
+def test_service_must_be_recovered_from_the_known_service(previous, known, also, result, wording):
     finding = check_lineage(id_of("new"), previous and id_of(previous), known and id_of(known), [id_of(also)])
     assert finding.result == result
     assert finding.message == wording
@@ -64,7 +64,7 @@ def test_a_reused_txid_counts_only_for_the_service_on_which_it_was_seen():
     assert check_no_rollback(recovered, witnessed("new", tx_id=CREATED)).result == "Passed"
 
 
-def test_the_status_of_another_transaction_proves_nothing():
+def test_rollback_check_fails_if_only_another_transaction_is_committed():
     assert check_no_rollback(view(), witnessed(tx_id=TxID(2, 41))).result == "Failed"
 
 

@@ -57,7 +57,7 @@ def test_each_problem_fails_the_checks_that_cover_it(case, wording):
     assert [one.message for one in findings if not failed or one.check in failed] == wording
 
 
-def test_without_a_policy_nothing_is_known_about_the_code(wording):
+def test_code_checks_are_unknown_without_a_policy(wording):
     unknown = {"Code": "Unknown", "TrustedNodes": "Unknown"}
     assert not_passed(check_nodes(snp(), PEER, None, generated.NOW)) == unknown
     findings = check_nodes(both_virtual(), PEER, None, NOW)

@@ -68,7 +68,7 @@ def test_every_action_of_the_operator_member_is_among_the_harmless_cases():
 
 
 @pytest.mark.parametrize("case", HARMFUL)
-def test_another_new_proposal_fails_even_next_to_the_right_one(case, wording):
+def test_harmful_proposal_fails_the_check_even_alongside_the_correct_opening(case, wording):
     right = proposal(opening(), name="right")
     found = view(proposals=(right, proposal(*HARMFUL[case])))
     finding = check_proposals(found, witnessed(), [identity("new").key])
@@ -85,7 +85,7 @@ def test_a_proposal_from_before_the_recovery_is_tolerated_unless_it_names_the_ne
 
 
 @pytest.mark.parametrize("known", [None, witnessed(governance=None)], ids=["nothing", "identity"])
-def test_without_a_record_only_a_wrong_opening_fails(known, wording):
+def test_only_a_wrong_opening_fails_without_witnessed_governance(known, wording):
     assert check_proposals(offering(opening()), known).result == "Passed"
     assert check_proposals(offering(opening(), ADD_CODE), known).result == "Failed"
     finding = check_proposals(offering(ADD_CODE), known)

@@ -20,8 +20,8 @@ from pages import ROOT
 
 SOURCE = ROOT / "operator"
 FULL = tomllib.loads((ROOT / "pyproject.toml").read_text())
-SMALL = tomllib.loads((ROOT / "plugin/pyproject.toml").read_text())
-REQUIRED = [Requirement(text) for text in SMALL["project"]["dependencies"]]
+PLUGIN = tomllib.loads((ROOT / "plugin/pyproject.toml").read_text())
+REQUIRED = [Requirement(text) for text in PLUGIN["project"]["dependencies"]]
 DISTRIBUTIONS = {
     "typing_extensions": "pydantic",
     "yaml": "pyyaml",
@@ -68,26 +68,26 @@ def libraries_of_the_plugin():
     return libraries
 
 
-def test_the_small_distribution_requires_exactly_what_the_plugin_imports():
+def test_plugin_distribution_requires_exactly_the_imported_libraries():
     imported, required = libraries_of_the_plugin(), {one.name for one in REQUIRED}
     assert {name: module for name, module in imported.items() if name not in required} == {}
     assert required - set(imported) == set()
 
 
-def test_the_cli_extra_has_the_same_requirements():
+def test_cli_extra_includes_the_requirements_of_the_plugin_distribution():
     full = FULL["project"]["dependencies"] + FULL["project"]["optional-dependencies"]["cli"]
-    assert set(SMALL["project"]["dependencies"]) <= set(full)
-    assert SMALL["project"]["requires-python"] == FULL["project"]["requires-python"]
+    assert set(PLUGIN["project"]["dependencies"]) <= set(full)
+    assert PLUGIN["project"]["requires-python"] == FULL["project"]["requires-python"]
 
 
-def test_the_release_lock_satisfies_the_small_distribution():
+def test_release_lock_satisfies_the_plugin_distribution():
     pinned = dict(re.findall(r"^(\S+)==(\S+)", (ROOT / "hack/requirements/plugin.lock").read_text(), re.MULTILINE))
     assert [one for one in REQUIRED if one.name not in pinned or pinned[one.name] not in one.specifier] == []
 
 
 def test_both_distributions_install_the_same_files():
-    assert SMALL["tool"]["setuptools"]["package-data"] == FULL["tool"]["setuptools"]["package-data"]
-    assert SMALL["project"]["scripts"].items() <= FULL["project"]["scripts"].items()
+    assert PLUGIN["tool"]["setuptools"]["package-data"] == FULL["tool"]["setuptools"]["package-data"]
+    assert PLUGIN["project"]["scripts"].items() <= FULL["project"]["scripts"].items()
 
 
 @pytest.mark.parametrize("script", ["ccf-member-agent", "ccf-operator", "kubectl-ccf", "kubectl_complete-ccf"])
@@ -95,11 +95,11 @@ def test_console_scripts_point_to_functions(script):
     assert callable(pkgutil.resolve_name(FULL["project"]["scripts"][script]))
 
 
-def test_everything_has_the_version_of_the_source():
+def test_charts_distributions_and_readme_have_the_source_version():
     for directory in release.CHARTS:
         chart = yaml.safe_load((directory / "Chart.yaml").read_text())
         assert {chart["version"], chart["appVersion"], release.version()} == {__version__}
-    for project in (FULL, SMALL):
+    for project in (FULL, PLUGIN):
         assert project["tool"]["setuptools"]["dynamic"]["version"] == {"attr": "ccf_operator.__version__"}
     assert set(re.findall(r"(?:ccf-operator:|image\.tag=)(\S+)", (ROOT / "README.md").read_text())) == {__version__}
 

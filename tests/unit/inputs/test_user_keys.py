@@ -45,7 +45,7 @@ def test_every_layout_is_read(layout):
 
 @seeded
 @given(saved_pem(CERTIFICATE), st.one_of(saved_pem(PRIVATE), saved_pem(SEC1)))
-def test_any_saved_form_of_a_member_gives_the_clean_files(certificate, key):
+def test_member_certificate_and_key_are_normalized_from_any_saved_form(certificate, key):
     assert user_keys.read_member_identity(certificate, "cert", key, "key") == (CERTIFICATE, PRIVATE)
     assert user_keys.read_ca_bundle(certificate, "bundle") == CERTIFICATE
     assert user_keys.has_private_key(key)
@@ -54,7 +54,7 @@ def test_any_saved_form_of_a_member_gives_the_clean_files(certificate, key):
 
 @seeded
 @given(st.one_of(saved_pem(PUBLIC), saved_pem(PKCS1)))
-def test_any_saved_form_of_an_encryption_key_gives_the_clean_file(key):
+def test_encryption_key_is_normalized_from_any_saved_form(key):
     assert user_keys.public_key_pem(user_keys.read_encryption_public_key(key, "key")) == PUBLIC
 
 

@@ -21,6 +21,8 @@ OURS, THEIRS = {"manager": "ccf-operator"}, {"manager": "kubectl-edit"}
         pytest.param({**SPEC, "old": 1}, {**SPEC, "old": 1}, [OURS], False, id="a field that is wanted no more"),
     ],
 )
-def test_what_need_not_be_applied_again(applied: Any, now: Any, writers: Any, expected: bool) -> None:
+def test_object_needs_no_apply_only_while_it_matches_the_manifest(
+    applied: Any, now: Any, writers: Any, expected: bool
+) -> None:
     metadata = {**with_digest({"metadata": {}, "spec": applied})["metadata"], "managedFields": writers}
     assert is_as_applied({"metadata": metadata, "spec": now}, with_digest({"metadata": {}, "spec": SPEC})) is expected

@@ -21,7 +21,7 @@ def hosts(inventory, **pods):
     return {host.name: host for host in inventory.hosts_for(Pods.model_validate(pods))}
 
 
-def test_nothing_is_known_without_a_watch():
+def test_hosts_are_unknown_without_a_watch():
     assert HostInventory().hosts_for(Pods()) is None
 
 
@@ -40,7 +40,7 @@ def test_nothing_is_known_without_a_watch():
         ({"taints": [TAINT]}, [{"key": "other", "operator": "Exists"}], False),
     ],
 )
-def test_which_hosts_are_schedulable(node, tolerations, schedulable):
+def test_host_is_schedulable_only_if_ready_uncordoned_and_tolerated(node, tolerations, schedulable):
     inventory = HostInventory()
     inventory.show(event("m", **node))
     assert hosts(inventory, tolerations=tolerations)["m"].schedulable is schedulable

@@ -10,10 +10,10 @@ from ccf_operator.model.names import NetworkRef
 
 OURS, EARLIER, THEIRS = "uid-now", "uid-before", "uid-of-another"
 BANK = NetworkRef("bank", "default", OURS)
-LIVES = frozenset({OURS, EARLIER})
+KNOWN_UIDS = frozenset({OURS, EARLIER})
 
 
-def made(
+def object_with(
     uid: str | None = OURS,
     controller: dict[str, Any] | None = None,
     network: str = "bank",
@@ -36,49 +36,49 @@ def owner(uid: str, kind: str = "CCFNetwork", name: str = "bank") -> dict[str, A
 @pytest.mark.parametrize(
     ("raw", "whose"),
     [
-        (made(), OURS),
-        (made(EARLIER), EARLIER),
-        (made(None), None),
-        (made(manager="helm"), None),
-        (made(OURS, owner(THEIRS)), THEIRS),
-        (made(None, owner(OURS)), OURS),
+        (object_with(), OURS),
+        (object_with(EARLIER), EARLIER),
+        (object_with(None), None),
+        (object_with(manager="helm"), None),
+        (object_with(OURS, owner(THEIRS)), THEIRS),
+        (object_with(None, owner(OURS)), OURS),
     ],
 )
-def test_a_controller_says_whose_it_is_and_where_there_is_none_what_it_was_made_for(raw: Any, whose: Any) -> None:
+def test_owner_uid_comes_from_the_controller_or_else_the_annotation(raw: Any, whose: Any) -> None:
     assert owner_uid(raw) == whose
 
 
-def test_the_controller_names_the_network_whatever_the_label_says() -> None:
-    assert network_name(made()) == "bank"
-    assert network_name(made(controller=owner(OURS), network="of somebody")) == "bank"
-    assert network_name(made(controller=owner(OURS, kind="Job"))) == "bank"
+def test_network_name_from_the_controller_overrides_the_label() -> None:
+    assert network_name(object_with()) == "bank"
+    assert network_name(object_with(controller=owner(OURS), network="of somebody")) == "bank"
+    assert network_name(object_with(controller=owner(OURS, kind="Job"))) == "bank"
     assert network_name({"metadata": {}}) is None
 
 
 @pytest.mark.parametrize(
     ("raw", "verdict"),
     [
-        (made(), True),
-        (made(EARLIER), True),
-        (made(THEIRS), False),
-        (made(None), False),
-        (made(network="other"), False),
-        (made(manager="helm"), False),
-        (made(EARLIER, owner(EARLIER)), True),
-        (made(OURS, owner(EARLIER)), True),
-        (made(OURS, owner(OURS)), False),
-        (made(EARLIER, owner(THEIRS)), False),
-        (made(EARLIER, owner(EARLIER, name="other")), False),
-        (made(EARLIER, owner(EARLIER, kind="Deployment")), False),
+        (object_with(), True),
+        (object_with(EARLIER), True),
+        (object_with(THEIRS), False),
+        (object_with(None), False),
+        (object_with(network="other"), False),
+        (object_with(manager="helm"), False),
+        (object_with(EARLIER, owner(EARLIER)), True),
+        (object_with(OURS, owner(EARLIER)), True),
+        (object_with(OURS, owner(OURS)), False),
+        (object_with(EARLIER, owner(THEIRS)), False),
+        (object_with(EARLIER, owner(EARLIER, name="other")), False),
+        (object_with(EARLIER, owner(EARLIER, kind="Deployment")), False),
     ],
 )
-def test_only_what_is_proven_ours_and_has_no_living_owner_is_taken(raw: Any, verdict: bool) -> None:
-    assert may_be_taken_over(raw, BANK, LIVES) is verdict
+def test_only_orphaned_objects_of_this_network_can_be_taken_over(raw: Any, verdict: bool) -> None:
+    assert may_be_taken_over(raw, BANK, KNOWN_UIDS) is verdict
 
 
-def test_other_owners_stay() -> None:
-    beside = {"kind": "Restore", "name": "r", "uid": "r"}
-    assert references_for(made(EARLIER, owner(EARLIER), others=(beside,)), BANK) == [
-        beside,
+def test_takeover_keeps_other_owner_references() -> None:
+    other_owner = {"kind": "Restore", "name": "r", "uid": "r"}
+    assert references_for(object_with(EARLIER, owner(EARLIER), others=(other_owner,)), BANK) == [
+        other_owner,
         labels.owner_reference(BANK),
     ]

@@ -19,13 +19,13 @@ def raw(**status: Any) -> dict[str, Any]:
     return {"metadata": {"name": "bank-0", "uid": "u"}, "spec": {"nodeName": "m1"}, "status": status}
 
 
-def test_a_pod_that_its_kubelet_has_rejected_says_why_and_has_no_containers() -> None:
+def test_pod_rejected_by_the_kubelet_has_a_reason_and_no_containers() -> None:
     view = pod_view(raw(phase="Failed", reason="NodeAffinity", message="Pod was rejected: node affinity"))
     assert (view.phase, view.reason, view.message) == ("Failed", "NodeAffinity", "Pod was rejected: node affinity")
     assert (view.stage, view.ccf) == (ContainerView(), ContainerView())
 
 
-def test_a_pod_that_is_not_ready_says_why_and_what_it_mounts() -> None:
+def test_unready_pod_reports_its_reason_volume_and_user() -> None:
     ready = {"type": "Ready", "status": "False", "reason": "ReadinessGatesNotReady", "message": "gate"}
     found = raw(conditions=[{**ready, "lastTransitionTime": "2026-01-01T00:00:00Z"}])
     found["spec"]["securityContext"] = {"runAsUser": 1000}
@@ -37,8 +37,8 @@ def test_a_pod_that_is_not_ready_says_why_and_what_it_mounts() -> None:
 
 
 @pytest.mark.parametrize("name", ["scanner", "explorer"])
-def test_a_pod_that_reads_a_volume_is_known_by_its_earlier_name_too(name: str) -> None:
-    """One that an earlier operator has made may end after the upgrade."""
+def test_scanner_pod_is_also_recognized_by_its_former_name(name: str) -> None:
+    """A pod that an earlier operator version created can finish after the upgrade."""
     found = raw(containerStatuses=[{"name": name, "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
     found["metadata"]["labels"] = {ROLE: name}
     view = pod_view(found)
@@ -48,33 +48,33 @@ def test_a_pod_that_reads_a_volume_is_known_by_its_earlier_name_too(name: str) -
 
 
 @pytest.mark.parametrize(("holds", "why"), [("True", "PreemptionByScheduler"), ("False", None)])
-def test_a_pod_that_kubernetes_is_about_to_end_says_why(holds: str, why: str | None) -> None:
+def test_disruption_reason_is_read_only_from_a_true_condition(holds: str, why: str | None) -> None:
     target = {"type": "DisruptionTarget", "status": holds, "reason": "PreemptionByScheduler"}
     assert pod_view(raw(conditions=[target])).disruption == why
 
 
-def test_a_pod_that_nobody_has_spoken_of_has_no_reason() -> None:
+def test_pod_with_an_empty_status_is_pending_without_a_reason() -> None:
     view = pod_view(raw())
     assert (view.phase, view.reason, view.message) == ("Pending", "", "")
 
 
 @pytest.mark.parametrize("command", Command)
-def test_what_a_node_writes_is_known_by_its_spec_whatever_becomes_of_its_labels(command: Command) -> None:
+def test_volume_and_generation_are_read_from_a_pod_without_labels(command: Command) -> None:
     order = order_of(command)
-    made = rendered(order)
-    made["metadata"] |= {"uid": "u", "labels": {}}
-    view = pod_view(made)
+    manifest = rendered(order)
+    manifest["metadata"] |= {"uid": "u", "labels": {}}
+    view = pod_view(manifest)
     assert (view.volume, view.generation) == (order.record.volume, order.record.generation)
 
 
-def test_what_a_node_is_made_of_is_known_whatever_a_webhook_makes_of_its_image() -> None:
+def test_revision_is_unchanged_when_a_webhook_rewrites_the_image() -> None:
     order = order_of(Command.JOIN)
     record = order.record.model_copy(update={"image": "app:2", "entrypoint": ["/app"], "revision": "4ceff8d5"})
-    made = rendered(replace(order, record=record))
-    made["metadata"]["uid"], made["spec"]["containers"][0]["image"] = "u", "mirror.example/app:2"
-    assert pod_view(made).revision == Revision(image="app:2", command=["/app"], digest="4ceff8d5")
-    made["metadata"]["annotations"]["ccf.dev/revision"] = "edited"
-    assert pod_view(made).revision is None
+    manifest = rendered(replace(order, record=record))
+    manifest["metadata"]["uid"], manifest["spec"]["containers"][0]["image"] = "u", "mirror.example/app:2"
+    assert pod_view(manifest).revision == Revision(image="app:2", command=["/app"], digest="4ceff8d5")
+    manifest["metadata"]["annotations"]["ccf.dev/revision"] = "edited"
+    assert pod_view(manifest).revision is None
 
 
 @pytest.mark.parametrize(
@@ -86,11 +86,11 @@ def test_what_a_node_is_made_of_is_known_whatever_a_webhook_makes_of_its_image()
         ("", None),
     ],
 )
-def test_the_digest_of_an_image_is_known_however_the_runtime_writes_it(reported: str, digest: str | None) -> None:
+def test_image_digest_is_parsed_from_each_runtime_format(reported: str, digest: str | None) -> None:
     assert pod_view(raw(containerStatuses=[{"name": "ccf", "imageID": reported}])).image_digest == digest
 
 
-def test_a_pod_says_where_joiners_ask_its_node() -> None:
+def test_join_port_is_read_from_the_ccf_container() -> None:
     found = raw()
     ports = [{"name": "client", "containerPort": 8080}, {"name": "join", "containerPort": 8444}]
     found["spec"]["containers"] = [{"name": "proxy", "ports": [{"name": "join", "containerPort": 1}]}]
@@ -116,7 +116,9 @@ SCHEDULER = {"eventTime": clock(1), "series": {"count": 7, "lastObservedTime": c
         ({}, 5, 5),
     ],
 )
-def test_an_event_has_the_times_of_whoever_wrote_it(fields: dict[str, Any], first: int, last: int) -> None:
+def test_event_times_are_parsed_from_the_kubelet_and_scheduler_formats(
+    fields: dict[str, Any], first: int, last: int
+) -> None:
     written = {"metadata": {"creationTimestamp": clock(5)}, "reason": "FailedMount", "note": "no disk", **fields}
     begun, ended = moment(clock(first)), moment(clock(last))
     assert begun is not None
@@ -124,7 +126,7 @@ def test_an_event_has_the_times_of_whoever_wrote_it(fields: dict[str, Any], firs
     assert event_view(written) == EventView("FailedMount", "no disk", begun, ended)
 
 
-def test_an_event_without_any_time_says_nothing_and_the_words_are_told_without_what_was_put_before() -> None:
+def test_event_without_a_time_is_ignored_and_the_aggregation_prefix_is_removed() -> None:
     assert event_view({"metadata": {}, "reason": "FailedMount"}) is None
     view = event_view({"metadata": {}, **KUBELET, "note": "(combined from similar events): no disk"})
     assert view is not None
@@ -139,18 +141,18 @@ def test_an_event_without_any_time_says_nothing_and_the_words_are_told_without_w
         'MountVolume.SetUp failed for volume "store" : failed to sync secret cache: timed out waiting',
     ],
 )
-def test_the_event_of_a_kubelet_that_was_faster_than_its_authorizer_is_known_by_its_words(said: str) -> None:
+def test_event_caused_by_node_authorizer_lag_is_recognized_by_its_message(said: str) -> None:
     view = event_view({"metadata": {}, **KUBELET, "note": said})
     assert view is not None
     assert view.awaits_authorizer
 
 
-def test_of_a_machine_it_is_seen_whether_it_is_cordoned_and_whether_it_goes() -> None:
+def test_kubernetes_node_view_reports_cordoning_and_deletion() -> None:
     view = machine_view({"metadata": {"name": "m1", "uid": "u"}})
     assert not view.cordoned
     assert not view.deleting
-    going = {"name": "m1", "uid": "u", "deletionTimestamp": clock(1)}
-    view = machine_view({"metadata": going, "spec": {"unschedulable": True}})
+    deleting = {"name": "m1", "uid": "u", "deletionTimestamp": clock(1)}
+    view = machine_view({"metadata": deleting, "spec": {"unschedulable": True}})
     assert view.cordoned
     assert view.deleting
 
@@ -158,6 +160,6 @@ def test_of_a_machine_it_is_seen_whether_it_is_cordoned_and_whether_it_goes() ->
 @pytest.mark.parametrize(
     "taint", ["node.kubernetes.io/unschedulable", "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted"]
 )
-def test_a_machine_that_an_autoscaler_drains_is_as_good_as_cordoned(taint: str) -> None:
+def test_kubernetes_node_with_a_drain_taint_counts_as_cordoned(taint: str) -> None:
     raw = {"metadata": {"name": "m1", "uid": "u"}, "spec": {"taints": [{"key": taint, "effect": "NoSchedule"}]}}
     assert machine_view(raw).cordoned

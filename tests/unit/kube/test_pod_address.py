@@ -1,4 +1,4 @@
-"""Where a pod is asked: CCF listens on IPv4 only."""
+"""Tests which pod IP the operator queries. CCF listens only on IPv4."""
 
 from __future__ import annotations
 

@@ -74,9 +74,7 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
         (503, "ServiceUnavailable", "apiserver not ready", "Unavailable"),
     ],
 )
-def test_what_the_api_server_says_is_one_of_the_known_reasons(
-    status: int, reason: str, message: str, expected: str
-) -> None:
+def test_api_server_error_is_mapped_to_a_known_reason(status: int, reason: str, message: str, expected: str) -> None:
     error = from_answer(status, json.dumps({"reason": reason, "message": message}).encode())
     assert reason_of(error) == expected
     assert expected in KNOWN
@@ -108,5 +106,5 @@ def test_the_message_alone_identifies_the_check_that_failed(message: str, expect
     assert expected in KNOWN
 
 
-def test_no_answer_is_a_reason_too() -> None:
+def test_timeout_is_mapped_to_the_unavailable_reason() -> None:
     assert reason_of(Unavailable("no answer within 10 s")) == "Unavailable"

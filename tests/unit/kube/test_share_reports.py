@@ -14,21 +14,21 @@ REPORT = ShareReport(NEW, "a" * 64, 1, 2, at(5))
 
 
 def stored() -> dict[str, Any]:
-    """As the API server gives it back, which keeps the time itself."""
-    made = event(NETWORK, REPORT, "alice")
-    made["metadata"]["creationTimestamp"] = "2026-01-01T00:00:07Z"
-    return made
+    """Return the Event as the API server stores it, with the server's own creation time."""
+    manifest = event(NETWORK, REPORT, "alice")
+    manifest["metadata"]["creationTimestamp"] = "2026-01-01T00:00:07Z"
+    return manifest
 
 
-def test_what_is_written_is_read_with_the_api_servers_time() -> None:
+def test_share_report_is_read_with_the_api_server_timestamp() -> None:
     assert share_report(stored(), UID) == ShareReport(NEW, "a" * 64, 1, 2, at(7))
 
 
-def test_people_read_who_and_how_many(wording) -> None:
-    made = event(NETWORK, REPORT, "alice")
-    assert all(fact in made["note"] for fact in ("1", "2", "alice"))
-    assert made["note"] == wording
-    assert made["reason"] == "RecoveryShareSubmitted"
+def test_event_note_shows_the_member_and_the_share_counts(wording) -> None:
+    manifest = event(NETWORK, REPORT, "alice")
+    assert all(fact in manifest["note"] for fact in ("1", "2", "alice"))
+    assert manifest["note"] == wording
+    assert manifest["reason"] == "RecoveryShareSubmitted"
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_people_read_who_and_how_many(wording) -> None:
         {"metadata": {"annotations": None, "creationTimestamp": "2026-01-01T00:00:07Z"}},
     ],
 )
-def test_other_events_are_no_reports(change: dict[str, Any]) -> None:
+def test_unrelated_or_incomplete_event_is_not_a_share_report(change: dict[str, Any]) -> None:
     assert share_report({**stored(), **change}, UID) is None
 
 
@@ -53,7 +53,7 @@ def test_other_events_are_no_reports(change: dict[str, Any]) -> None:
         ("member", "\x1b[2K"),
     ],
 )
-def test_a_report_of_what_cannot_be_is_none(name: str, written: str) -> None:
+def test_share_report_with_an_invalid_value_is_ignored(name: str, written: str) -> None:
     raw = copy.deepcopy(stored())
     raw["metadata"]["annotations"][f"ccf.dev/{name}"] = written
     assert share_report(raw, UID) is None

@@ -1,4 +1,4 @@
-"""What the watch cache holds, and when it asks the API server."""
+"""Tests the contents of the watch cache, and when it falls back to the API server."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from unit.controller.api_server import ApiServer
 PODS = "/api/v1/namespaces/default/pods"
 
 
-def made(kind: str, name: str, network: str = "bank", **metadata: Any) -> Raw:
+def raw_object(kind: str, name: str, network: str = "bank", **metadata: Any) -> Raw:
     known = {"name": name, "namespace": "default", "uid": name, "resourceVersion": "1"}
     return {"apiVersion": "v1", "kind": kind, "metadata": {**known, "labels": {labels.NETWORK: network}, **metadata}}
 
 
 @dataclass
 class Watched:
-    """An API server, and a cache that is told of it by hand."""
+    """Holds a fake API server and a cache. The test delivers the watch events with `show`."""
 
     server: ApiServer = field(default_factory=ApiServer)
     now: float = 0.0
@@ -37,32 +37,41 @@ class Watched:
         return [raw["metadata"]["name"] for raw in await self.reads.list_pods("default", network)]
 
 
-async def test_lists_follow_the_events_and_cost_no_request() -> None:
+async def test_lists_reflect_watch_events_without_api_requests() -> None:
     watched = Watched()
-    watched.show(None, made("Pod", "b"), made("Pod", "a"), made("Pod", "v", "vault"), made("ConfigMap", "a"))
-    watched.show("ADDED", made("Pod", "c"), made("Pod", "d", namespace="elsewhere"))
+    watched.show(
+        None,
+        raw_object("Pod", "b"),
+        raw_object("Pod", "a"),
+        raw_object("Pod", "v", "vault"),
+        raw_object("ConfigMap", "a"),
+    )
+    watched.show("ADDED", raw_object("Pod", "c"), raw_object("Pod", "d", namespace="elsewhere"))
     assert await watched.pods() == ["a", "b", "c"]
 
-    watched.show("DELETED", made("Pod", "a"))
-    watched.show("MODIFIED", made("Pod", "b", "vault"))
+    watched.show("DELETED", raw_object("Pod", "a"))
+    watched.show("MODIFIED", raw_object("Pod", "b", "vault"))
 
     assert (await watched.pods(), await watched.pods("vault")) == (["c"], ["b", "v"])
     assert watched.server.read == []
 
 
-async def test_the_end_of_an_object_does_not_take_its_successor_along() -> None:
+async def test_delete_event_does_not_remove_a_newer_object_with_the_same_name() -> None:
     watched = Watched()
-    watched.show("ADDED", made("Pod", "a", uid="second"))
-    watched.show("DELETED", made("Pod", "a", uid="first"))
+    watched.show("ADDED", raw_object("Pod", "a", uid="second"))
+    watched.show("DELETED", raw_object("Pod", "a", uid="first"))
 
     assert await watched.pods() == ["a"]
 
 
-async def test_what_a_new_list_does_not_show_is_asked_for_once() -> None:
+async def test_object_missing_from_a_relist_is_fetched_once() -> None:
     watched = Watched()
-    listed, gone, still, changed = (made("Pod", name) for name in ("listed", "gone", "still", "changed"))
+    listed, gone, still, changed = (raw_object("Pod", name) for name in ("listed", "gone", "still", "changed"))
     watched.show(None, listed, gone, still, changed)
-    watched.server.objects = {f"{PODS}/still": still, f"{PODS}/changed": made("Pod", "changed", resourceVersion="2")}
+    watched.server.objects = {
+        f"{PODS}/still": still,
+        f"{PODS}/changed": raw_object("Pod", "changed", resourceVersion="2"),
+    }
 
     watched.show(None, listed)
 
@@ -71,18 +80,18 @@ async def test_what_a_new_list_does_not_show_is_asked_for_once() -> None:
     assert watched.server.read == [f"{PODS}/changed", f"{PODS}/gone", f"{PODS}/still"]
 
 
-async def test_a_new_list_that_shows_all_again_costs_no_request() -> None:
+async def test_relist_with_all_objects_causes_no_api_request() -> None:
     watched = Watched()
     for _ in range(3):
-        watched.show(None, made("Pod", "a"), made("Pod", "b"), made("Service", "a"))
+        watched.show(None, raw_object("Pod", "a"), raw_object("Pod", "b"), raw_object("Service", "a"))
 
     assert await watched.pods() == ["a", "b"]
     assert watched.server.read == []
 
 
-async def test_what_has_gone_without_any_sign_does_not_count_for_ever() -> None:
+async def test_object_deleted_without_an_event_expires_from_the_cache() -> None:
     watched = Watched()
-    watched.show(None, made("Pod", "a"))
+    watched.show(None, raw_object("Pod", "a"))
     watched.now = CACHE_MAX_AGE
     assert await watched.pods() == ["a"]
 
@@ -91,19 +100,22 @@ async def test_what_has_gone_without_any_sign_does_not_count_for_ever() -> None:
     assert await watched.pods() == []
 
 
-async def test_what_no_watch_shows_is_read_from_the_api_server() -> None:
+async def test_uncached_object_is_read_from_the_api_server() -> None:
     watched = Watched()
-    watched.show(None, made("Node", "shown", namespace=None))
-    watched.server.objects["/api/v1/nodes/other"] = made("Node", "other", namespace=None)
+    watched.show(None, raw_object("Node", "shown", namespace=None))
+    watched.server.objects["/api/v1/nodes/other"] = raw_object("Node", "other", namespace=None)
 
     assert set(await watched.reads.get_machines(["shown", "other", "gone"])) == {"shown", "other"}
     assert sorted(watched.server.read) == ["/api/v1/nodes/gone", "/api/v1/nodes/other"]
 
 
-async def test_who_has_written_is_kept_and_what_is_large_is_not() -> None:
-    watched, manifest = Watched(), with_digest(made("Service", "bank"))
+async def test_cache_keeps_field_managers_and_drops_large_fields() -> None:
+    watched, manifest = Watched(), with_digest(raw_object("Service", "bank"))
     ours = {"manager": labels.FIELD_MANAGER, "fieldsV1": {"f:spec": {}}}
-    files = {**made("ConfigMap", "node", labels={labels.NODE: "node"}, managedFields=[ours]), "data": {"a": "large"}}
+    files = {
+        **raw_object("ConfigMap", "node", labels={labels.NODE: "node"}, managedFields=[ours]),
+        "data": {"a": "large"},
+    }
     watched.show(None, files)
     kept = str(await watched.reads.get_config_map("default", "node"))
     assert "large" not in kept

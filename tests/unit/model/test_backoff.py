@@ -9,7 +9,7 @@ from ccf_operator.model.backoff import Backoff
 @pytest.mark.parametrize(
     ("failures", "seconds"), [(1, 5), (2, 10), (3, 20), (6, 160), (7, 300), (8, 300), (10_000_000, 300)]
 )
-def test_the_delay_doubles_with_each_failure_up_to_the_longest(failures: int, seconds: int) -> None:
+def test_delay_doubles_with_each_failure_up_to_the_maximum(failures: int, seconds: int) -> None:
     assert Backoff(timedelta(seconds=5), timedelta(minutes=5)).delay(failures) == timedelta(seconds=seconds)
     assert Backoff(5.0, 300.0).delay(failures) == seconds
 

@@ -24,6 +24,6 @@ def test_a_plugin_command_names_the_network_after_its_group() -> None:
     assert command == "kubectl ccf recovery exclude bank v-0 -n prod"
 
 
-def test_a_proposal_survives_the_shell() -> None:
+def test_proposal_json_is_unchanged_after_shell_parsing() -> None:
     proposal = {"actions": [{"name": "it's"}]}
     assert json.loads(shlex.split(NetworkCommands("bank", "prod").propose(proposal, "p.json"))[1]) == proposal

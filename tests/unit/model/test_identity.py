@@ -32,7 +32,7 @@ def certificate(key: ec.EllipticCurvePrivateKey, until: datetime) -> x509.Certif
     return builder.not_valid_before(until - timedelta(days=1)).not_valid_after(until).sign(key, hashes.SHA384())
 
 
-def test_a_renewed_certificate_has_the_same_identity_and_another_key_has_another() -> None:
+def test_certificate_identity_depends_only_on_the_key() -> None:
     key, other = ec.generate_private_key(ec.SECP384R1()), ec.generate_private_key(ec.SECP384R1())
     first = certificate(key, datetime(2020, 1, 1, tzinfo=UTC))
     renewed = certificate(key, datetime(2040, 1, 1, tzinfo=UTC))
@@ -45,7 +45,7 @@ def test_a_renewed_certificate_has_the_same_identity_and_another_key_has_another
     )
 
 
-def test_expiry_is_read_of_expired_certificates_too() -> None:
+def test_expiry_is_read_from_an_expired_certificate() -> None:
     until = datetime(2020, 1, 1, tzinfo=UTC)
     pem = certificate(ec.generate_private_key(ec.SECP256R1()), until).public_bytes(Encoding.PEM).decode()
     assert expires_at(pem) == until
@@ -61,11 +61,11 @@ def test_a_service_certificate_of_ccf_parses() -> None:
     assert len({key_fingerprint(pem), *map(key_fingerprint, recorded)}) > 1
 
 
-def test_a_certificate_of_a_version_that_there_is_not_is_called_a_bad_one() -> None:
-    made = certificate(ec.generate_private_key(ec.SECP384R1()), datetime(2040, 1, 1, tzinfo=UTC))
-    der = made.public_bytes(Encoding.DER).replace(bytes.fromhex("a003020102"), bytes.fromhex("a003020107"), 1)
+def test_unknown_x509_version_raises_bad_certificate() -> None:
+    valid = certificate(ec.generate_private_key(ec.SECP384R1()), datetime(2040, 1, 1, tzinfo=UTC))
+    der = valid.public_bytes(Encoding.DER).replace(bytes.fromhex("a003020102"), bytes.fromhex("a003020107"), 1)
     pem = f"-----BEGIN CERTIFICATE-----\n{base64.encodebytes(der).decode()}-----END CERTIFICATE-----\n"
-    service = made.public_bytes(Encoding.PEM).decode()
+    service = valid.public_bytes(Encoding.PEM).decode()
     reading: list[Callable[[], object]] = [
         lambda: key_fingerprint(pem),
         lambda: expires_at(pem),
@@ -83,7 +83,7 @@ def test_a_certificate_of_a_version_that_there_is_not_is_called_a_bad_one() -> N
     "text",
     ["", "garbage", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "-----BEGIN CERTIFICATE-----"],
 )
-def test_garbage_is_called_a_bad_certificate(text: str) -> None:
+def test_malformed_input_raises_bad_certificate(text: str) -> None:
     with pytest.raises(BadCertificate):
         key_fingerprint(text)
     with pytest.raises(BadCertificate):

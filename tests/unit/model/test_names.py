@@ -1,4 +1,4 @@
-"""Names: DNS labels, never two the same, and numbers that can be read back."""
+"""Generated names are distinct DNS labels, and their counters can be parsed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LABEL = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?")
 
 @given(NETWORKS, UIDS, NUMBERS)
 def test_every_name_is_a_dns_label(network: str, uid: str, number: int) -> None:
-    made = [
+    generated = [
         names.node_name(network, uid, number),
         names.volume_name(network, uid, number),
         names.client_service(network),
@@ -29,12 +29,12 @@ def test_every_name_is_a_dns_label(network: str, uid: str, number: int) -> None:
         names.recovery_budget(network),
     ]
 
-    assert all(LABEL.fullmatch(name) and len(name) <= 63 for name in made)
-    assert len(set(made)) == len(made)
+    assert all(LABEL.fullmatch(name) and len(name) <= 63 for name in generated)
+    assert len(set(generated)) == len(generated)
 
 
 @given(NETWORKS, UIDS, NUMBERS)
-def test_numbers_are_read_back_and_nodes_are_not_taken_for_volumes(network: str, uid: str, number: int) -> None:
+def test_counter_is_parsed_only_from_a_name_of_the_matching_kind(network: str, uid: str, number: int) -> None:
     node, volume = names.node_name(network, uid, number), names.volume_name(network, uid, number)
 
     assert names.node_counter(node, network, uid) == number
@@ -43,7 +43,7 @@ def test_numbers_are_read_back_and_nodes_are_not_taken_for_volumes(network: str,
     assert names.volume_counter(node, network, uid) is None
 
 
-def test_a_network_made_anew_reads_no_number_of_its_predecessor() -> None:
+def test_recreated_network_ignores_counters_in_the_names_of_its_predecessor() -> None:
     old, new = "11111111-0000-0000-0000-000000000000", "22222222-0000-0000-0000-000000000000"
 
     assert names.node_counter(names.node_name("bank", old, 4), "bank", new) is None

@@ -16,7 +16,7 @@ async def misses_one_cancellation(waiting: asyncio.Event) -> None:
     await asyncio.Future()
 
 
-async def test_a_loop_ends_that_is_cancelled_just_as_its_request_fails() -> None:
+async def test_loop_stops_when_cancellation_coincides_with_a_failed_request() -> None:
     requests: asyncio.Queue[asyncio.Future[None]] = asyncio.Queue()
 
     async def loop() -> None:
@@ -32,7 +32,7 @@ async def test_a_loop_ends_that_is_cancelled_just_as_its_request_fails() -> None
     assert task.cancelled()
 
 
-async def test_whoever_waits_can_be_cancelled_itself() -> None:
+async def test_cancel_and_wait_can_itself_be_cancelled() -> None:
     task = asyncio.create_task(misses_one_cancellation(waiting := asyncio.Event()))
     await waiting.wait()
     waiting.clear()

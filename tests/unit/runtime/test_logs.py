@@ -1,4 +1,4 @@
-"""Logs: one JSON object a line, whoever speaks."""
+"""The operator and its libraries log one JSON object per line."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ OPERATOR = Path(__file__).parents[3] / "operator"
 
 
 def logged(code: str, form: str = "json", level: str = "info") -> str:
-    """Standard error of a process that logs."""
+    """Run `code` in a process with logging configured, and return its standard error."""
     program = f"from ccf_operator.runtime import logs; logs.configure({level!r}, {form!r})\n{code}"
     done = subprocess.run(
         [sys.executable, "-c", program], env={"PYTHONPATH": str(OPERATOR)}, text=True, capture_output=True, check=True
@@ -27,7 +27,7 @@ def lines(code: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in logged(code).splitlines()]
 
 
-def test_ours_and_a_librarys_lines_are_alike() -> None:
+def test_operator_and_library_log_lines_have_the_same_format() -> None:
     ours, theirs = lines(
         "import logging\n"
         "logs.get('ours').info('said', node='n', attempt=3)\n"
@@ -46,7 +46,7 @@ def test_ours_and_a_librarys_lines_are_alike() -> None:
     assert "timestamp" in theirs
 
 
-def test_every_line_says_what_it_is_about_or_that_it_is_about_nothing() -> None:
+def test_every_line_has_the_context_fields_even_when_they_are_null() -> None:
     ours, theirs = lines(
         "import logging, structlog\n"
         "structlog.contextvars.bind_contextvars(namespace='prod', network='bank', attempt=3)\n"
@@ -60,25 +60,25 @@ def test_every_line_says_what_it_is_about_or_that_it_is_about_nothing() -> None:
     assert [theirs[key] for key in subject] == [None] * 4
 
 
-def test_a_traceback_stays_on_its_line() -> None:
+def test_traceback_is_logged_within_one_json_line() -> None:
     [line] = lines("try:\n    1/0\nexcept ZeroDivisionError:\n    logs.get('ours').exception('failed')")
 
     assert line["event"] == "failed"
     assert "ZeroDivisionError" in line["exception"]
 
 
-def test_less_than_the_level_is_not_heard() -> None:
+def test_messages_below_the_log_level_are_dropped() -> None:
     assert logged("logs.get('ours').debug('whisper')") == ""
     assert "whisper" in logged("logs.get('ours').debug('whisper')", level="debug")
 
 
-def test_people_get_text() -> None:
+def test_console_format_includes_the_message() -> None:
     assert "said" in logged("logs.get('ours').info('said')", form="console")
 
 
 @pytest.mark.parametrize("form", ["json", "console"])
-def test_an_exception_shows_where_it_came_from_and_nothing_that_was_at_hand_there(form: str) -> None:
-    said = logged(
+def test_logged_exception_shows_the_traceback_without_local_variables(form: str) -> None:
+    output = logged(
         "def read(secret):\n"
         "    raise RuntimeError('boom')\n"
         "try:\n"
@@ -88,6 +88,6 @@ def test_an_exception_shows_where_it_came_from_and_nothing_that_was_at_hand_ther
         form,
     )
 
-    assert "in read" in said
-    assert "boom" in said
-    assert "keymaterial" not in said
+    assert "in read" in output
+    assert "boom" in output
+    assert "keymaterial" not in output

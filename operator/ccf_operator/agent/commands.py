@@ -15,7 +15,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from ccf_operator import __version__
-from ccf_operator.agent import audit_log, configuration, log, member_requests, monitoring
+from ccf_operator.agent import audit_log, configuration, member_requests, monitoring
 from ccf_operator.agent.audit_log import Event
 from ccf_operator.agent.configuration import Configuration
 from ccf_operator.agent.loop import Agent
@@ -25,6 +25,7 @@ from ccf_operator.ccf.states import ServiceState
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import Stage, State, Stored, initial_state
 from ccf_operator.member.records import Identity
+from ccf_operator.runtime import json_log as log
 from ccf_operator.runtime.cancellation import cancel_and_wait
 
 _LOCK_WAIT = 1.0

@@ -6,6 +6,8 @@ import os
 import tempfile
 from pathlib import Path
 
+from ccf_operator.runtime.disk_sync import sync_directory
+
 TEMPORARY_SUFFIX = ".tmp"
 
 
@@ -36,12 +38,3 @@ def append_line(path: Path, line: bytes) -> None:
         file.flush()
         os.fsync(file.fileno())
     sync_directory(path.parent)
-
-
-def sync_directory(path: Path) -> None:
-    """Flush a directory's entries to disk. Raises OSError."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

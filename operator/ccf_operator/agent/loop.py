@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
-from ccf_operator.agent import acting, audit_entries, audit_log, log, member_requests
+from ccf_operator.agent import acting, audit_entries, audit_log, member_requests
 from ccf_operator.agent.audit_log import Event
 from ccf_operator.agent.decide import ActionKind, Decision, Verdict, decide
 from ccf_operator.agent.external_command import KeyFailure
@@ -31,6 +31,7 @@ from ccf_operator.member.agent_state import State, Stored
 from ccf_operator.member.connection import Connection
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.text import printable_line
+from ccf_operator.runtime import json_log as log
 
 SELF_TEST_INTERVAL = 3600.0
 SELF_TEST_RETRY = 60.0

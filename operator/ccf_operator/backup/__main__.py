@@ -27,7 +27,7 @@ from ccf_operator.contract import backup_report, scan_report
 from ccf_operator.contract.backup_order import copy_order, restore_order, verify_order
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.contract.scan_report import ScanReport
-from ccf_operator.stage.json_log import say
+from ccf_operator.runtime.json_log import say
 from ccf_operator.stage.termination import exit_on_sigterm
 
 TERMINATION_LOG = Path("/dev/termination-log")

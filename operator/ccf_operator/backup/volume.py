@@ -20,7 +20,7 @@ from obstore.store import LocalStore
 
 from ccf_operator.backup.store_client import Listed, StoreClient
 from ccf_operator.backup.store_errors import StoreFailed, volume_failure
-from ccf_operator.stage.durable_files import sync_directory
+from ccf_operator.runtime.disk_sync import sync_directory
 
 _NO_DIRECTORY_SYNC = frozenset({errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS})
 """The errors of file systems that cannot sync a directory. A network share's server changes directories immediately."""

@@ -1,1 +1,1 @@
-"""Helpers for running programs: asyncio tasks, logs, traces, proxies and TLS. No decision uses them."""
+"""Helpers for running programs: asyncio tasks, disk syncs, logs, traces, proxies and TLS. No decision uses them."""

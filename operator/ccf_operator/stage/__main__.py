@@ -33,9 +33,9 @@ from ccf_operator.contract.stage_report import ExitCode, Outcome, Report, termin
 from ccf_operator.model import names
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.model.txid import TxID
+from ccf_operator.runtime.json_log import say as _log
 from ccf_operator.stage.comparison import Changed, compare
 from ccf_operator.stage.joining import HistoryRequest, Receive
-from ccf_operator.stage.json_log import say as _log
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import report_failure
 from ccf_operator.stage.staging import stage

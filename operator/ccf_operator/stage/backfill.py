@@ -19,8 +19,9 @@ from ccf_operator.ccf.ledger.snapshots import SnapshotFile, chunks_up_to, comple
 from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan
+from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.stage.background_survey import surveying_in_background
-from ccf_operator.stage.durable_files import copy_file, sync_directory
+from ccf_operator.stage.durable_files import copy_file
 from ccf_operator.stage.history import last_contiguous_seqno
 from ccf_operator.stage.joining import EVIDENCE, HistoryRequest, Part, Receive, files_with_evidence
 from ccf_operator.stage.reading import Reading

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.inputs.limits import CHECKPOINT, read_file
 from ccf_operator.model.stored_formats import NewerFormat
-from ccf_operator.stage.json_log import say
+from ccf_operator.runtime.json_log import say
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger

@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from ccf_operator.runtime.disk_sync import sync_directory
+
 if TYPE_CHECKING:
     from typing_extensions import Buffer
 
@@ -110,31 +112,6 @@ def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None
         if error.errno not in NO_LINKS:
             raise
         otherwise(source, target)
-
-
-def sync_directory(path: Path) -> None:
-    """Flush a directory's entries to disk. Raises OSError."""
-    _sync(os.open(path, os.O_RDONLY | os.O_DIRECTORY))
-
-
-def sync_file(path: Path) -> None:
-    """Flush a file's contents to disk. Raises OSError."""
-    _sync(os.open(path, os.O_RDONLY))
-
-
-def sync_files_in(directory: Path) -> None:
-    """Flush a directory and the files in it, which another process wrote, to disk. Raises OSError."""
-    for path in directory.iterdir():
-        if path.is_file():
-            sync_file(path)
-    sync_directory(directory)
-
-
-def _sync(descriptor: int) -> None:
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def _create(path: Path) -> int:

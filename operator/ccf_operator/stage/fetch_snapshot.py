@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.ccf.ledger.snapshots import SnapshotFile, is_proven, is_signed_by_service, snapshot_file
-from ccf_operator.stage.durable_files import sync_directory
+from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles, Offer, Patience, gather_offers
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say

@@ -19,7 +19,8 @@ from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import GenerationClaim
 from ccf_operator.model.node_command import Command
-from ccf_operator.stage.durable_files import copy_file, create_file, make_directory, sync_directory, write_pieces
+from ccf_operator.runtime.disk_sync import sync_directory
+from ccf_operator.stage.durable_files import copy_file, create_file, make_directory, write_pieces
 from ccf_operator.stage.history import ledger_directories
 
 MANIFEST = "manifest.json"

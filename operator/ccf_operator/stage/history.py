@@ -17,7 +17,8 @@ from ccf_operator.ccf.ledger.files import LedgerFile, chain
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
-from ccf_operator.stage.durable_files import NO_LINKS, copy_file, link_file, make_directory, sync_directory
+from ccf_operator.runtime.disk_sync import sync_directory
+from ccf_operator.stage.durable_files import NO_LINKS, copy_file, link_file, make_directory
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.snapshots import SnapshotFile

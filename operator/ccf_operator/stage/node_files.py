@@ -19,7 +19,8 @@ from queue import Empty, SimpleQueue
 from urllib.parse import urlsplit
 
 from ccf_operator.model.identity import BadCertificate, endorsed_by
-from ccf_operator.stage.durable_files import copy_stream_unsynced, sync_file
+from ccf_operator.runtime.disk_sync import sync_file
+from ccf_operator.stage.durable_files import copy_stream_unsynced
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import Say
 

@@ -18,7 +18,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ccf_operator.stage.durable_files import sync_directory, sync_file
+from ccf_operator.runtime.disk_sync import sync_directory, sync_file
 from ccf_operator.stage.progress import serve_progress
 
 INTERVAL = 0.1

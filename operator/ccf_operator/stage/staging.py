@@ -13,10 +13,11 @@ from ccf_operator.contract.layout import HISTORY, LEDGER
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report, SyncCheck
 from ccf_operator.model.stored_formats import NewerFormat
+from ccf_operator.runtime.disk_sync import sync_files_in
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.comparison import list_uncompared
-from ccf_operator.stage.durable_files import create_file, sync_files_in
+from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import (
     find_starting_point,

@@ -25,7 +25,8 @@ from pathlib import Path
 from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.contract.layout import HISTORY, SNAPSHOTS
-from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced, sync_directory, sync_file
+from ccf_operator.runtime.disk_sync import sync_directory, sync_file
+from ccf_operator.stage.durable_files import PIECE, copy_stream_unsynced
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import last_contiguous_seqno, ledger_directories, snapshot_directories
 from ccf_operator.stage.joining import (

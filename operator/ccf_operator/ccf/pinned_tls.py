@@ -6,15 +6,12 @@ instead. The handshake proves that the peer holds the key of its certificate, an
 same connection, before the first request.
 """
 
-# ruff: noqa: ASYNC109 — the timeouts are part of httpcore's interface
-
 from __future__ import annotations
 
 import ssl
-from collections.abc import AsyncIterator, Iterable
 from datetime import datetime
 from functools import cache
-from typing import Protocol, cast
+from typing import Protocol
 
 import httpcore
 import httpx
@@ -93,37 +90,6 @@ class EndorsedPeer:
             raise NotEndorsed(f"node {self._peer.proven} presented a certificate from another service")
 
 
-class ProvenTransport(httpx.AsyncBaseTransport):
-    """An httpx transport that uses one connection at a time. `identity` verifies each one before it is used."""
-
-    def __init__(self, identity: Admission) -> None:
-        self._pool = httpcore.AsyncConnectionPool(
-            ssl_context=handshake_only(),
-            max_connections=1,
-            network_backend=_CheckingBackend(identity),
-        )
-
-    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
-        answer = await self._pool.handle_async_request(
-            httpcore.Request(
-                method=request.method,
-                url=httpcore.URL(
-                    scheme=request.url.raw_scheme,
-                    host=request.url.raw_host,
-                    port=request.url.port,
-                    target=request.url.raw_path,
-                ),
-                headers=request.headers.raw,
-                content=request.stream,
-                extensions=request.extensions,
-            )
-        )
-        return httpx.Response(answer.status, headers=answer.headers, stream=_Body(answer))
-
-    async def aclose(self) -> None:
-        await self._pool.aclose()
-
-
 async def open_proven(url: httpx.URL, identity: Admission) -> httpcore.AsyncNetworkStream:
     """Return a TLS stream to a peer that `identity` admits. Raises its errors and httpcore's.
 
@@ -131,73 +97,15 @@ async def open_proven(url: httpx.URL, identity: Admission) -> httpcore.AsyncNetw
     """
     host, context = url.raw_host.decode(), handshake_only()
     context.set_alpn_protocols(["http/1.1"])
-    plain = await _CheckingBackend(identity).connect_tcp(host, url.port or 443)
+    stream = await PersistentBackend().connect_tcp(host, url.port or 443)
     try:
-        return await plain.start_tls(context, host)
+        identity.connect()
+        stream = await stream.start_tls(context, host)
+        identity.admit(stream.get_extra_info("ssl_object").getpeercert(binary_form=True))
     except BaseException:
-        await plain.aclose()
+        await stream.aclose()
         raise
-
-
-class _Body(httpx.AsyncByteStream):
-    def __init__(self, answer: httpcore.Response) -> None:
-        self._answer = answer
-
-    def __aiter__(self) -> AsyncIterator[bytes]:
-        return self._answer.aiter_stream()
-
-    async def aclose(self) -> None:
-        await self._answer.aclose()
-
-
-class _CheckingBackend(httpcore.AsyncNetworkBackend):
-    def __init__(self, identity: Admission) -> None:
-        self._identity = identity
-        self._real = PersistentBackend()
-
-    async def connect_tcp(
-        self,
-        host: str,
-        port: int,
-        timeout: float | None = None,
-        local_address: str | None = None,
-        socket_options: Iterable[httpcore.SOCKET_OPTION] | None = None,
-    ) -> httpcore.AsyncNetworkStream:
-        stream = await self._real.connect_tcp(host, port, timeout, local_address, socket_options)
-        self._identity.connect()
-        return _Unproven(stream, self._identity)
-
-    async def sleep(self, seconds: float) -> None:
-        await self._real.sleep(seconds)
-
-
-class _Unproven(httpcore.AsyncNetworkStream):
-    """A TCP stream that allows only a TLS handshake."""
-
-    def __init__(self, stream: httpcore.AsyncNetworkStream, identity: Admission) -> None:
-        self._stream = stream
-        self._identity = identity
-
-    async def start_tls(
-        self, ssl_context: ssl.SSLContext, server_hostname: str | None = None, timeout: float | None = None
-    ) -> httpcore.AsyncNetworkStream:
-        stream = await self._stream.start_tls(ssl_context, server_hostname, timeout)
-        try:
-            tls = cast(ssl.SSLObject, stream.get_extra_info("ssl_object"))
-            self._identity.admit(tls.getpeercert(binary_form=True))
-        except BaseException:
-            await stream.aclose()
-            raise
-        return stream
-
-    async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        raise httpcore.UnsupportedProtocol("cannot read before the peer is verified")
-
-    async def write(self, buffer: bytes, timeout: float | None = None) -> None:
-        raise httpcore.UnsupportedProtocol("cannot send before the peer is verified")
-
-    async def aclose(self) -> None:
-        await self._stream.aclose()
+    return stream
 
 
 @cache

@@ -19,7 +19,8 @@ from ccf_operator.api.reasons import MemberReason
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
 from ccf_operator.ccf.governance.parsing import parse_state_digest
-from ccf_operator.ccf.pinned_tls import PeerIdentity, ProvenTransport, UnexpectedNodeId
+from ccf_operator.ccf.governance.transport import ProvenTransport
+from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
@@ -114,7 +115,7 @@ class OperatorMember:
         return outcome
 
     def _client(self, to: Recipient) -> GovernanceClient:
-        transport = ProvenTransport(PeerIdentity(to.node_id))
+        transport = ProvenTransport(PeerIdentity(to.node_id), SIGN_SECONDS)
         return GovernanceClient(
             names.authority(to.host, names.OPERATOR_PORT), to.service_certificate, transport=transport, now=self.clock
         )

@@ -14,13 +14,13 @@ from contextlib import asynccontextmanager, contextmanager
 import httpx
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError
+from ccf_operator.ccf.governance.transport import OtherPeer, ProvenTransport
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.errors import AccessError, Incomplete, RolledBack, Unreachable, Untrusted
 from ccf_operator.member.records import Summary
 from ccf_operator.member.responses import parse_summary
-from ccf_operator.member.transport import AdmittedTransport, Peers
-from ccf_operator.model.identity import endorsed_by
+from ccf_operator.model.identity import BadCertificate, endorsed_by, node_id
 
 __all__ = ["AccessError", "Connection", "Incomplete", "RolledBack", "Unreachable", "Untrusted", "connect", "parse_url"]
 
@@ -43,6 +43,38 @@ def parse_url(text: str) -> str:
     if url.port is not None and not 0 < url.port < 65536:
         raise BadInput("the URL's port is not between 1 and 65535", fix)
     return f"https://{url.netloc.decode()}"
+
+
+class Peers:
+    """Decides which peers can receive requests. Initially, only the first peer that completes a handshake can."""
+
+    def __init__(self) -> None:
+        self.admitted: frozenset[str] | None = None
+        self.service: str | None = None
+        """The certificate (PEM) of the service that must endorse each peer, once it is known."""
+        self.answered = False
+        """Whether any peer has completed a handshake."""
+        self.certificate: bytes | None = None
+        """The certificate (DER) of the peer that was admitted last."""
+        self.node_id: str | None = None
+        """The ID of that peer."""
+
+    def connect(self) -> None:
+        """Ignore a TCP connection, which a load balancer accepts even if it has no nodes."""
+
+    def admit(self, certificate: bytes | None) -> None:
+        """Check the certificate (DER) of a finished handshake."""
+        self.answered = True
+        try:
+            found = node_id(certificate or b"")
+        except BadCertificate as error:
+            raise OtherPeer from error
+        assert certificate is not None
+        if self.admitted is None:
+            self.admitted = frozenset({found})
+        if found not in self.admitted or (self.service is not None and not endorsed_by(certificate, self.service)):
+            raise OtherPeer
+        self.certificate, self.node_id = certificate, found
 
 
 class Connection:
@@ -88,7 +120,7 @@ async def connect(url: str, *, timeout: float = TIMEOUT) -> AsyncIterator[Connec
     Raises BadInput, Unreachable or Untrusted.
     """
     url, peers = parse_url(url), Peers()
-    transport = AdmittedTransport(peers, timeout)
+    transport = ProvenTransport(peers, timeout, lambda: peers.node_id in (peers.admitted or ()))
     async with GovernanceClient(url.removeprefix("https://"), None, timeout=timeout, transport=transport) as client:
         try:
             body = await client.get("/node/network")

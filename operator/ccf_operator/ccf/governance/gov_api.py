@@ -267,7 +267,7 @@ class GovernanceClient:
     `address` is "host:port". The node must present a certificate for `server_name` (by default, the host of `address`)
     that chains to `trusted`. `trusted` is the PEM service certificate for the Service-endorsed interface, or the node's
     own certificate for the Node-endorsed one. A custom `transport` does its own peer verification instead
-    (`ccf.pinned_tls`), and its errors propagate. `trusted` can then be None.
+    (`ProvenTransport`), and its errors propagate. `trusted` can then be None.
 
     `now` returns the Unix time for the `created_at` of messages. By default, every request uses a new connection,
     because CCF binds a connection to a view (CCF facts §1).

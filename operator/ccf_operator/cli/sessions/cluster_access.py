@@ -13,8 +13,9 @@ from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.governance.transport import ProvenTransport
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.pinned_tls import EndorsedPeer, ProvenTransport
+from ccf_operator.ccf.pinned_tls import EndorsedPeer
 from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.cluster.connectivity import NoRoute, Route, Routes, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
@@ -38,6 +39,9 @@ from ccf_operator.member.records import ServiceView
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.names import CLIENT_PORT
 from ccf_operator.model.txid import TxID
+
+REQUEST_TIMEOUT = 30.0
+"""Seconds for a whole request, which can carry a large proposal through a port forward."""
 
 
 @dataclass(frozen=True)
@@ -202,7 +206,7 @@ async def connect_session(
 
 
 def _client(address: str, expected: Expected, node_id: str) -> GovernanceClient:
-    transport = ProvenTransport(EndorsedPeer(expected.certificate, node_id))
+    transport = ProvenTransport(EndorsedPeer(expected.certificate, node_id), REQUEST_TIMEOUT)
     return GovernanceClient(address, expected.certificate, transport=transport)
 
 

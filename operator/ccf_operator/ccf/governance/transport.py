@@ -1,22 +1,22 @@
-"""An HTTP transport for an address that can lead to a different CCF node on each connection.
+"""The HTTP transport for governance requests. It sends nothing to a peer that has not proved an admitted key.
 
-The transport reconnects until it reaches an admitted node, and sends nothing to any other peer. It keeps that
-connection open, because reaching the node again can take several handshakes.
+An address can lead to a different CCF node on each connection. The transport can therefore reconnect until it reaches
+an admitted node. It keeps that connection open, because reaching the node again can take several handshakes.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Callable
 from contextlib import suppress
 
 import httpcore
 import httpx
 
 from ccf_operator.ccf.governance.gov_api import response_limit
-from ccf_operator.ccf.pinned_tls import open_proven
+from ccf_operator.ccf.pinned_tls import Admission, open_proven
 from ccf_operator.ccf.proven_connection import ProvenConnection
-from ccf_operator.model.identity import BadCertificate, endorsed_by, node_id
 
 CONNECTION_ATTEMPTS = 48
 """With seven nodes behind a random load balancer, this many attempts miss a given node once in 1,600 times."""
@@ -24,50 +24,20 @@ LONGEST_IDLE_TIME = 10.0
 """Seconds after which a connection is replaced. A firewall can drop an idle connection without closing it."""
 
 
-class _NotAdmitted(Exception):
-    """The handshake reached a peer that must not receive requests."""
+class OtherPeer(Exception):
+    """The peer must not receive requests, but another connection to the same address can reach one that may."""
 
 
-class Peers:
-    """Decides which peers can receive requests. Initially, only the first peer that completes a handshake can."""
-
-    def __init__(self) -> None:
-        self.admitted: frozenset[str] | None = None
-        self.service: str | None = None
-        """The certificate (PEM) of the service that must endorse each peer, once it is known."""
-        self.answered = False
-        """Whether any peer has completed a handshake."""
-        self.certificate: bytes | None = None
-        """The certificate (DER) of the peer that was admitted last."""
-        self.node_id: str | None = None
-        """The ID of that peer."""
-
-    def connect(self) -> None:
-        """Ignore a TCP connection, which a load balancer accepts even if it has no nodes."""
-
-    def admit(self, certificate: bytes | None) -> None:
-        """Check the certificate (DER) of a finished handshake."""
-        self.answered = True
-        try:
-            found = node_id(certificate or b"")
-        except BadCertificate as error:
-            raise _NotAdmitted from error
-        assert certificate is not None
-        if self.admitted is None:
-            self.admitted = frozenset({found})
-        if found not in self.admitted or (self.service is not None and not endorsed_by(certificate, self.service)):
-            raise _NotAdmitted
-        self.certificate, self.node_id = certificate, found
-
-
-class AdmittedTransport(httpx.AsyncBaseTransport):
+class ProvenTransport(httpx.AsyncBaseTransport):
     """Sends one request at a time to a peer that `peers` admits.
 
-    `timeout` limits a whole request in seconds, including reconnections and the response's body.
+    `timeout` limits a whole request in seconds, including reconnections and the response's body. If `peers` raises
+    OtherPeer, the transport reconnects. Its other errors propagate. `is_still_admitted` returns whether the peer that
+    was admitted last can receive another request.
     """
 
-    def __init__(self, peers: Peers, timeout: float) -> None:
-        self._peers, self._timeout = peers, timeout
+    def __init__(self, peers: Admission, timeout: float, is_still_admitted: Callable[[], bool] = lambda: True) -> None:
+        self._peers, self._timeout, self._is_still_admitted = peers, timeout, is_still_admitted
         self._connection: ProvenConnection | None = None
         self._lock = asyncio.Lock()
         self._last_used = 0.0
@@ -99,7 +69,7 @@ class AdmittedTransport(httpx.AsyncBaseTransport):
     def _is_reusable(self) -> bool:
         is_open = self._connection is not None and self._connection.is_reusable
         is_recent = time.monotonic() - self._last_used < LONGEST_IDLE_TIME
-        return is_open and is_recent and self._peers.node_id in (self._peers.admitted or ())
+        return is_open and is_recent and self._is_still_admitted()
 
     async def _send(self, request: httpx.Request) -> httpx.Response:
         self._connection = self._connection or await self._connect(request.url)
@@ -113,6 +83,6 @@ class AdmittedTransport(httpx.AsyncBaseTransport):
 
     async def _connect(self, url: httpx.URL) -> ProvenConnection:
         for _ in range(CONNECTION_ATTEMPTS):
-            with suppress(_NotAdmitted):
+            with suppress(OtherPeer):
                 return ProvenConnection(await open_proven(url, self._peers))
         raise httpcore.ConnectError(f"none of {CONNECTION_ATTEMPTS} connections reached the expected node")

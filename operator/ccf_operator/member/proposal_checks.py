@@ -7,6 +7,7 @@ greater risk than they were then. Any other proposal must be unable to expose th
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from enum import StrEnum
 
 from ccf_operator.ccf.governance.action_descriptions import key_in
 from ccf_operator.ccf.governance.actions import ActionName
@@ -28,29 +29,44 @@ _MAINTENANCE = (
 """Actions that can at worst make the service unavailable, which the cluster's administrator can do anyway."""
 
 
-def opening_problem(actions: Sequence[Action], key: str, previous: str | None) -> str:
-    """Return why the actions are not just the opening of the service with `key`, or an empty string if they are.
+class OpeningProblem(StrEnum):
+    """The reasons not to support a proposal as the opening of a service. Each continues "The proposal …"."""
 
-    `previous` is the key of the service from which it was recovered. The result continues "The proposal …".
+    NO_OPENING = "does not open the service"
+    OTHER_SERVICE = "opens a different service"
+    OTHER_PREVIOUS = "names the wrong previous service"
+    OTHER_ACTION = "combines the opening with another action"
+    OTHER_ARGUMENT = "has arguments other than the two identities"
+
+
+def opening_problem(actions: Sequence[Action], key: str, previous: str | None) -> OpeningProblem | None:
+    """Return why the actions are not a safe opening of the service with `key`, or None if they are.
+
+    `previous` is the key of the service from which it was recovered. The proposal must then do nothing else, because
+    the members' shares unlock the ledger for whichever nodes and rules it leaves. A new service receives no shares, and
+    CCF's own tools add its users in the proposal that opens it.
     """
-    if not any(map(_is_opening, actions)):
-        return "does not open the service"
-    if len(actions) > 1:
-        return "combines the opening with another action"
-    args = actions[0].get("args")
-    if not isinstance(args, dict) or key_in(args.get(_NEXT)) != key:
-        return "opens a different service"
-    if key_in(args.get(_PREVIOUS)) != previous:
-        return "names the wrong previous service"
-    if actions[0].keys() - {"name", "args"} or args.keys() - {_NEXT, _PREVIOUS}:
-        return "has arguments other than the two identities"
-    return ""
+    openings = [one for one in actions if _is_opening(one)]
+    if not openings:
+        return OpeningProblem.NO_OPENING
+    if any(key_in(_argument(one, _NEXT)) != key for one in openings):
+        return OpeningProblem.OTHER_SERVICE
+    if previous is None:
+        return None
+    action, *others = actions
+    if others:
+        return OpeningProblem.OTHER_ACTION
+    if key_in(_argument(action, _PREVIOUS)) != previous:
+        return OpeningProblem.OTHER_PREVIOUS
+    if action.keys() - {"name", "args"} or action["args"].keys() - {_NEXT, _PREVIOUS}:
+        return OpeningProblem.OTHER_ARGUMENT
+    return None
 
 
 def check_proposals(view: ServiceView, known: Witnessed | None, also_previous: Collection[str] = ()) -> Finding:
     """Check every open proposal that the member has not seen on the open service."""
     seen = known.open_proposals if known is not None else frozenset()
-    previous = view.previous.key if view.previous is not None else None
+    previous = view.previous.key if view.previous is not None else ""  # never the rule for a new service
     key = view.summary.identity.key
     earlier = {previous, known.identity.key if known is not None else None, *also_previous} - {None, key}
     wrong, unexpected = [], []

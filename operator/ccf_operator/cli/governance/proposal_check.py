@@ -6,10 +6,9 @@ that are able to join.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping, Sequence
 from typing import Any
 
-from ccf_operator.ccf.governance.action_descriptions import key_in
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
@@ -17,6 +16,8 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objections
+from ccf_operator.member import proposal_checks
+from ccf_operator.member.proposal_checks import OpeningProblem
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import shorten
 
@@ -68,18 +69,12 @@ def arguments_of(action: Action) -> Mapping[str, Any]:
     return args if isinstance(args, dict) else {}
 
 
-def opening_problem(actions: Iterable[Action], expected: Expected) -> str:
-    """Return why the actions would open an unexpected service, or an empty string if they would not."""
-    for action in actions:
-        if action.get("name") != ActionName.TRANSITION_SERVICE_TO_OPEN:
-            continue
-        args = arguments_of(action)
-        if key_in(args.get("next_service_identity")) != expected.key:
-            return "The proposal opens a fork instead of the service that the operator selected."
-        previous = args.get("previous_service_identity")
-        if expected.recovered_from is not None and key_in(previous) != expected.recovered_from:
-            return "The proposal names the wrong previous service for this recovery."
-    return ""
+def opening_problem(actions: Sequence[Action], expected: Expected) -> str:
+    """Return why the actions would open a service unsafely, or an empty string if they would not."""
+    problem = proposal_checks.opening_problem(actions, expected.key, expected.recovered_from)
+    if problem is OpeningProblem.OTHER_SERVICE:
+        return "The proposal opens a fork instead of the service that the operator selected."
+    return "" if problem in (None, OpeningProblem.NO_OPENING) else f"The proposal {problem} for this recovery."
 
 
 def require_viable_joiners(network: Network, actions: Iterable[Action], repeated: RepeatedOptions = NO_OPTIONS) -> None:

@@ -120,7 +120,8 @@ async def propose_or_vote(session: Session, actions: Sequence[Action], member: s
     Return a message if the member has already voted. Submitting the same actions again would create a second proposal.
     """
     for one in await proposals(session):
-        if one.state == VotingState.OPEN and are_equivalent(one.actions, actions):
+        is_same = one.state == VotingState.OPEN and are_equivalent(one.actions, actions)
+        if is_same and not opening_problem(one.actions, session.expected):
             if await session.find(f"/gov/members/proposals/{one.proposal_id}/ballots/{member}") is not None:
                 return f"You have already voted on proposal {one.proposal_id[:8]}…. It is waiting for other members."
             return vote(session, one, member, messages.YES, "A vote for")

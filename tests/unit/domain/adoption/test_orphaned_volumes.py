@@ -18,7 +18,7 @@ from unit.simulation.kubernetes_model import Claim
 
 
 def deleted_and_applied_again() -> World:
-    """A network that was open, was written to, was deleted by mistake and applied again."""
+    """Return a network that was opened, written to, deleted by mistake and applied again."""
     world = World().running()
     world.write(7)
     world.settle()
@@ -28,24 +28,24 @@ def deleted_and_applied_again() -> World:
     return world
 
 
-def found(world: World) -> OrphanedVolumes:
+def orphaned_volumes(world: World) -> OrphanedVolumes:
     assert world.status.orphaned_volumes is not None
     return world.status.orphaned_volumes
 
 
 def token(world: World) -> str:
-    shown = found(world).token
+    shown = orphaned_volumes(world).token
     assert shown is not None
     return shown
 
 
-def test_no_new_service_is_started_over_the_volumes_of_an_earlier_life() -> None:
+def test_volumes_of_a_deleted_network_block_the_start_of_a_new_service() -> None:
     world = deleted_and_applied_again()
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "VolumesFound")
     assert len(world.services) == 1
     assert world.pods == {}
-    assert {v.name for v in found(world).volumes} == set(world.claims)
-    assert all(v.service == world.services[0].key for v in found(world).volumes)
+    assert {v.name for v in orphaned_volumes(world).volumes} == set(world.claims)
+    assert all(v.service == world.services[0].key for v in orphaned_volumes(world).volumes)
     assert token(world) in world.status.next_step
 
 
@@ -69,7 +69,7 @@ def test_adopted_volumes_are_recovered_without_any_loss() -> None:
     assert world.status.orphaned_volumes is None
 
 
-def test_a_recovered_network_is_adopted_as_it_was_last_open() -> None:
+def test_adoption_recovers_the_most_recently_opened_service() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -91,7 +91,7 @@ def test_a_recovered_network_is_adopted_as_it_was_last_open() -> None:
     assert winner.lineage
 
 
-def test_what_an_interrupted_attempt_wrote_is_no_base_but_is_looked_at() -> None:
+def test_generations_of_an_interrupted_attempt_are_checked_but_not_used_as_the_base() -> None:
     world = World().running()
     world.write(7)
     world.settle()
@@ -127,8 +127,8 @@ def test_too_few_adopted_volumes_need_approval() -> None:
     assert world.phase() is Phase.AWAITING_MEMBERS
 
 
-def test_volumes_whose_nodes_ends_nobody_saw_prove_nothing() -> None:
-    """The object was deleted with its finalizer torn off, or the cluster was lost: a machine may have gone down."""
+def test_adoption_requires_approval_if_node_terminations_were_not_observed() -> None:
+    """The CCFNetwork's finalizer was removed, or the cluster was lost. A Kubernetes node may have failed."""
     world = World().running()
     world.write(7)
     world.settle()
@@ -140,8 +140,8 @@ def test_volumes_whose_nodes_ends_nobody_saw_prove_nothing() -> None:
     assert world.attempt.phase is AttemptPhase.AWAITING_APPROVAL
 
 
-def test_pods_that_the_earlier_object_left_behind_are_let_go() -> None:
-    """Somebody took its finalizer off: nobody else takes the pods' own off."""
+def test_adoption_removes_pods_left_by_the_deleted_network() -> None:
+    """The CCFNetwork's finalizer was removed manually, so nothing else removes the finalizers of its pods."""
     world = World().running()
     left = set(world.pods)
     world.kill(*world.living())
@@ -153,7 +153,7 @@ def test_pods_that_the_earlier_object_left_behind_are_let_go() -> None:
     assert set(world.pods).isdisjoint(left)
 
 
-def test_ignored_volumes_are_left_alone_for_ever() -> None:
+def test_ignored_volumes_are_neither_used_nor_changed() -> None:
     world = deleted_and_applied_again()
     before = dict(world.ledgers)
     old = set(world.claims)
@@ -167,8 +167,8 @@ def test_ignored_volumes_are_left_alone_for_ever() -> None:
     assert {key: world.ledgers[key] for key in before} == before
 
 
-def of_which_only_clients_know(*, claims: bool = False) -> World:
-    """A service that was open, of which no node, no status and, if so, no claim is left."""
+def with_only_published_identity(*, claims: bool = False) -> World:
+    """Return a world with a previously open service whose nodes are gone. Its PVCs remain only if `claims` is set."""
     world = World().running()
     world.kill(*world.living())
     world.pods.clear()
@@ -178,40 +178,40 @@ def of_which_only_clients_know(*, claims: bool = False) -> World:
     return world
 
 
-def replaced_by_a_persons_word(world: World) -> bool:
+def ignore_starts_new_service(world: World) -> bool:
     decision = world.decide(Action.IGNORE, token(world))
     world.settle()
     return world.answer(decision) == "Applied" and world.phase() is Phase.AWAITING_OPEN
 
 
-def test_a_service_of_which_only_clients_know_is_given_up_by_a_person() -> None:
-    """With the status and all claims gone its volumes may still be there, and a copy of the status too."""
-    world = of_which_only_clients_know()
+def test_service_known_only_from_the_identity_config_map_requires_an_ignore_decision() -> None:
+    """Even without the status and the PVCs, the PersistentVolumes and a copy of the status may still exist."""
+    world = with_only_published_identity()
     world.history.lose_status()
     world.settle()
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "VolumesFound")
     assert "bank-service-identity" in world.status.message
     assert "Ignore" in world.status.next_step
     assert not world.claims
-    assert replaced_by_a_persons_word(world)
+    assert ignore_starts_new_service(world)
 
 
-def test_so_is_one_that_an_old_status_does_not_know_yet() -> None:
-    world = of_which_only_clients_know()
+def test_published_identity_newer_than_the_status_requires_an_ignore_decision() -> None:
+    world = with_only_published_identity()
     world.history.put_back_this(world.history.statuses[0])
     world.settle()
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "StatusOutdated")
-    assert replaced_by_a_persons_word(world)
+    assert ignore_starts_new_service(world)
 
 
-def test_with_its_volumes_what_clients_know_of_a_service_is_ignored() -> None:
-    world = of_which_only_clients_know(claims=True)
+def test_ignoring_volumes_also_ignores_the_published_identity() -> None:
+    world = with_only_published_identity(claims=True)
     world.history.lose_status()
     world.settle()
-    assert replaced_by_a_persons_word(world)
+    assert ignore_starts_new_service(world)
 
 
-def test_with_a_lost_status_no_decision_about_an_attempt_of_before_is_good_for_one_after() -> None:
+def test_attempt_number_and_token_are_not_reused_after_the_status_is_lost() -> None:
     world = World().running()
     world.kill(*world.living())
     world.step()
@@ -226,7 +226,7 @@ def test_with_a_lost_status_no_decision_about_an_attempt_of_before_is_good_for_o
     assert after.token != before.token
 
 
-def test_with_a_lost_status_no_name_is_given_twice() -> None:
+def test_names_are_not_reused_after_the_status_is_lost() -> None:
     world = World().running()
     pods, claims = set(world.pods), set(world.claims)
     world.kill(*world.living())
@@ -245,13 +245,13 @@ def test_with_a_lost_status_no_name_is_given_twice() -> None:
 
 
 @pytest.mark.parametrize("action", [Action.ADOPT, Action.IGNORE])
-def test_nothing_is_decided_while_nodes_of_it_may_still_run(action: Action) -> None:
+def test_decision_is_refused_while_nodes_may_still_run(action: Action) -> None:
     world = World().running()
     living = world.living()
     world.silence(*living[1:])
     world.lose_status()
     world.settle()
-    assert found(world).token is None
+    assert orphaned_volumes(world).token is None
     assert f"delete pod {living[0]}" in world.status.next_step
     decision = world.decide(action, "found-early")
     world.settle()
@@ -261,7 +261,7 @@ def test_nothing_is_decided_while_nodes_of_it_may_still_run(action: Action) -> N
     assert world.status.reason == "VolumesFound"
 
 
-def test_what_was_found_since_needs_another_decision() -> None:
+def test_newly_found_volume_invalidates_the_token() -> None:
     world = deleted_and_applied_again()
     early = token(world)
     world.claims["another"] = Claim("uid-another", UID)
@@ -290,7 +290,7 @@ def test_volumes_that_never_held_an_open_service_can_only_be_ignored() -> None:
     assert world.phase() is Phase.AWAITING_OPEN
 
 
-def test_two_services_of_equal_standing_are_told_apart_by_a_volume() -> None:
+def test_decision_must_name_a_volume_to_choose_between_two_equal_services() -> None:
     world = deleted_and_applied_again()
     first = sorted(world.claims)[0]
     annotation = json.loads(world.annotations[first][VOLUME_ANNOTATION])
@@ -305,8 +305,8 @@ def test_two_services_of_equal_standing_are_told_apart_by_a_volume() -> None:
     assert {c.volume for c in world.attempt.candidates} == set(sorted(world.claims)[1:3])
 
 
-Says = tuple[str | None, str, int]
-"""What a claim says: of which network, which service, recovered how often."""
+AnnotationFields = tuple[str | None, str, int]
+"""The network UID, service key and recovery count in a PVC annotation."""
 
 
 @pytest.mark.parametrize(
@@ -330,7 +330,9 @@ Says = tuple[str | None, str, int]
         "one service, of which not all is known",
     ],
 )
-def test_a_service_is_only_passed_over_if_it_has_been_recovered(claims: list[Says], choices: int) -> None:
+def test_choice_is_required_unless_one_service_was_recovered_from_the_other(
+    claims: list[AnnotationFields], choices: int
+) -> None:
     world = deleted_and_applied_again()
     for name in list(world.claims)[len(claims) :]:
         del world.claims[name]
@@ -339,11 +341,11 @@ def test_a_service_is_only_passed_over_if_it_has_been_recovered(claims: list[Say
         annotation.update(networkUid=network, serviceKey=key, recoveryCount=count)
         world.annotations[name][VOLUME_ANNOTATION] = json.dumps(annotation)
     world.settle()
-    assert len(found(world).to_choose_from) == choices
+    assert len(orphaned_volumes(world).to_choose_from) == choices
 
 
-def test_nodes_that_several_claims_name_prove_nothing() -> None:
-    """A copy of a volume has its claim's annotation too, and may be older."""
+def test_node_named_by_several_pvcs_does_not_count_toward_the_proof() -> None:
+    """A copy of a volume has the same PVC annotation, but may be older."""
     world = deleted_and_applied_again()
     first, second, third = sorted(world.claims)
     world.annotations[first][VOLUME_ANNOTATION] = world.annotations[second][VOLUME_ANNOTATION]
@@ -355,7 +357,7 @@ def test_nodes_that_several_claims_name_prove_nothing() -> None:
     assert len(world.status.adopted.disks_kept) == 1
 
 
-def test_volumes_whose_claims_say_nothing_are_read() -> None:
+def test_volumes_without_annotations_are_scanned() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -366,7 +368,7 @@ def test_volumes_whose_claims_say_nothing_are_read() -> None:
     world.forget_annotations()
     world.create_again()
     world.settle()
-    assert {v.service for v in found(world).volumes} == {key}
+    assert {v.service for v in orphaned_volumes(world).volumes} == {key}
     assert (world.pods, world.scanners) == ({}, {}), "what has served is removed"
     world.decide(Action.ADOPT, token(world))
     world.settle()
@@ -375,7 +377,7 @@ def test_volumes_whose_claims_say_nothing_are_read() -> None:
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL, "who the members were is not known"
 
 
-def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored(wording) -> None:
+def test_volume_without_an_opened_service_is_scanned_once_and_can_be_ignored(wording) -> None:
     world = World()
     world.settle()
     world.delete()
@@ -383,7 +385,7 @@ def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored(wording) ->
     world.settle()
     read = set(world.scanners)
     assert len(read) == len(world.claims)
-    [shows] = {v.shows for v in found(world).volumes}
+    [shows] = {v.shows for v in orphaned_volumes(world).volumes}
     assert shows == wording
     for _ in range(5):
         world.step()
@@ -393,7 +395,7 @@ def test_a_volume_that_shows_nothing_is_read_once_and_can_be_ignored(wording) ->
     assert world.scanners == {}
 
 
-def test_no_token_is_shown_until_every_volume_is_read_or_given_up(wording) -> None:
+def test_token_is_withheld_until_every_scan_has_finished_or_failed(wording) -> None:
     world = World().running()
     world.delete()
     world.forget_annotations()
@@ -401,8 +403,8 @@ def test_no_token_is_shown_until_every_volume_is_read_or_given_up(wording) -> No
     dark.cut = True
     world.create_again()
     world.settle()
-    assert [volume.being_read for volume in found(world).volumes] == [True, False, False]
-    assert found(world).token is None
+    assert [volume.being_read for volume in orphaned_volumes(world).volumes] == [True, False, False]
+    assert orphaned_volumes(world).token is None
     assert world.status.next_step == wording
     decision = world.decide(Action.ADOPT, "found-early")
     world.settle()
@@ -411,16 +413,16 @@ def test_no_token_is_shown_until_every_volume_is_read_or_given_up(wording) -> No
 
     world.now += UNPLACED
     world.settle()
-    assert not found(world).volumes[0].being_read
-    assert found(world).volumes[0].shows == wording
+    assert not orphaned_volumes(world).volumes[0].being_read
+    assert orphaned_volumes(world).volumes[0].shows == wording
     assert token(world) in world.status.next_step
 
     dark.cut = False
     world.settle()
-    assert found(world).volumes[0].service is not None, "what is read after all is heard"
+    assert orphaned_volumes(world).volumes[0].service is not None, "what is read after all is heard"
 
 
-def test_nothing_is_read_while_a_node_may_still_write(wording) -> None:
+def test_no_volume_is_scanned_while_a_node_may_still_write(wording) -> None:
     world = World().running()
     world.forget_annotations()
     world.silence(*world.living()[1:])
@@ -428,11 +430,11 @@ def test_nothing_is_read_while_a_node_may_still_write(wording) -> None:
     before = set(world.pods)
     world.settle()
     assert (set(world.pods), world.scanners) == (before, {})
-    assert not any(v.being_read for v in found(world).volumes)
-    assert [v.shows for v in found(world).volumes] == wording
+    assert not any(v.being_read for v in orphaned_volumes(world).volumes)
+    assert [v.shows for v in orphaned_volumes(world).volumes] == wording
 
 
-def test_a_ledger_from_elsewhere_is_recovered_from_its_certificate_alone_and_always_needs_approval() -> None:
+def test_imported_ledger_with_only_a_certificate_is_recovered_and_requires_approval() -> None:
     world = deleted_and_applied_again()
     for name in world.claims:
         annotation = json.loads(world.annotations[name][VOLUME_ANNOTATION])
@@ -447,7 +449,7 @@ def test_a_ledger_from_elsewhere_is_recovered_from_its_certificate_alone_and_alw
 
 
 def outdated(world: World) -> World:
-    """Recovered once and written to; all have ended, and the status from before was put back."""
+    """Recover the network, write to it, terminate all nodes, and restore the status from before the recovery."""
     world.running()
     before = world.status
     world.kill(*world.living())
@@ -462,11 +464,11 @@ def outdated(world: World) -> World:
     return world
 
 
-def test_where_the_status_is_older_the_newest_service_on_the_volumes_is_adopted() -> None:
+def test_outdated_status_adopts_the_newest_service_on_the_volumes() -> None:
     world = outdated(World())
     committed = world.services[-1].commit
     assert world.status.reason == "StatusOutdated"
-    assert max(volume.recovery_count or 0 for volume in found(world).volumes) == 1
+    assert max(volume.recovery_count or 0 for volume in orphaned_volumes(world).volumes) == 1
     decision = world.decide(Action.ADOPT, token(world))
     world.settle()
     assert world.answer(decision) == "Applied"
@@ -483,7 +485,7 @@ def test_where_the_status_is_older_the_newest_service_on_the_volumes_is_adopted(
     assert world.status.outdated is None
 
 
-def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_recovered(wording) -> None:
+def test_later_service_missing_from_all_volumes_is_reported_as_a_possible_loss(wording) -> None:
     world = outdated(World())
     newest = world.services[-1].key
     for name, claim in list(world.claims.items()):
@@ -506,8 +508,8 @@ def test_a_later_service_that_no_volume_shows_is_told_of_before_an_older_one_is_
     assert world.status.outdated is None
 
 
-def test_a_claim_that_is_none_of_this_networks_is_ignored() -> None:
-    """Somebody has made one with our labels; once nothing runs a person may say that it is none of ours."""
+def test_foreign_pvc_with_the_labels_of_the_network_can_be_ignored() -> None:
+    """An administrator can ignore the PVC once no node runs."""
     world = World().running()
     world.kill(*world.living())
     world.claims["copy"] = Claim("uid-copy", UID, machine="m0")

@@ -16,7 +16,7 @@ def annotation_of(world: World, volume: str) -> VolumeAnnotation:
     return known
 
 
-def test_every_volume_of_an_open_service_says_all_that_its_recovery_needs() -> None:
+def test_every_volume_of_an_open_service_is_annotated_for_recovery() -> None:
     world = World().running()
     for record in world.status.nodes:
         known = annotation_of(world, record.volume)
@@ -28,13 +28,13 @@ def test_every_volume_of_an_open_service_says_all_that_its_recovery_needs() -> N
         assert (known.lineage, known.next_generation, known.disk_kept) == ([0], 1, False)
 
 
-def test_nothing_is_said_of_a_service_that_never_opened() -> None:
+def test_volumes_of_an_unopened_service_are_not_annotated() -> None:
     world = World()
     world.settle()
     assert world.annotations == {}
 
 
-def test_a_busy_service_does_not_keep_writing_them() -> None:
+def test_new_transactions_do_not_rewrite_annotations() -> None:
     world = World().running()
     before = {name: dict(held) for name, held in world.annotations.items()}
     for _ in range(20):
@@ -43,7 +43,7 @@ def test_a_busy_service_does_not_keep_writing_them() -> None:
     assert world.annotations == before
 
 
-def test_an_attempt_changes_nothing_before_it_has_succeeded() -> None:
+def test_annotations_change_only_after_the_attempt_succeeds() -> None:
     world = World().running()
     before = {name: dict(held) for name, held in world.annotations.items()}
     world.kill(*world.living())
@@ -55,7 +55,7 @@ def test_an_attempt_changes_nothing_before_it_has_succeeded() -> None:
     assert said == {1}
 
 
-def test_a_deleted_network_leaves_its_high_water_mark_and_how_its_nodes_ended() -> None:
+def test_deletion_records_the_high_water_mark_and_the_disk_state() -> None:
     world = World().running()
     committed = world.write(50)
     world.settle()
@@ -68,8 +68,8 @@ def test_a_deleted_network_leaves_its_high_water_mark_and_how_its_nodes_ended() 
         assert known.disk_kept
 
 
-def test_a_network_deleted_in_the_middle_of_a_recovery_leaves_no_last_word() -> None:
-    """The members may have opened the recovered service: the volumes are to be read."""
+def test_deletion_during_a_recovery_does_not_mark_annotations_as_final() -> None:
+    """The members may have opened the recovered service, so the volumes must be scanned."""
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -78,7 +78,7 @@ def test_a_network_deleted_in_the_middle_of_a_recovery_leaves_no_last_word() -> 
     assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
-def test_a_network_deleted_whose_recovered_service_may_have_opened_leaves_no_last_word() -> None:
+def test_deletion_with_a_possibly_opened_service_does_not_mark_annotations_as_final() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -94,7 +94,7 @@ def test_a_network_deleted_whose_recovered_service_may_have_opened_leaves_no_las
     assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
-def test_the_last_word_on_an_adopted_volume_is_taken_back_as_soon_as_it_is_recovered() -> None:
+def test_final_flag_is_cleared_when_recovery_of_adopted_volumes_begins() -> None:
     world = World().running()
     world.delete()
     assert {annotation_of(world, name).final for name in world.claims} == {True}
@@ -107,7 +107,7 @@ def test_the_last_word_on_an_adopted_volume_is_taken_back_as_soon_as_it_is_recov
     assert {annotation_of(world, name).final for name in world.claims} == {False}
 
 
-def test_what_no_operator_has_written_is_not_believed() -> None:
+def test_invalid_annotation_is_rejected_but_unknown_fields_are_allowed() -> None:
     assert read_annotation(None) is None
     assert read_annotation("no json") is None
     assert read_annotation('{"serviceCertificate": "no certificate"}') is None
@@ -119,11 +119,11 @@ def test_what_no_operator_has_written_is_not_believed() -> None:
 
 @pytest.mark.parametrize("field", ["nextGeneration", "nextNode", "nextVolume"])
 @pytest.mark.parametrize(("number", "believed"), [(10**9, True), (10**9 + 1, False), (10**30, False), (-1, False)])
-def test_numbers_that_no_operator_has_given_are_not_believed(field: str, number: int, believed: bool) -> None:
+def test_annotation_with_an_out_of_range_counter_is_rejected(field: str, number: int, believed: bool) -> None:
     annotation = {"serviceCertificate": "x", "serviceKey": "y", field: number}
     assert (read_annotation(json.dumps(annotation)) is not None) == believed
 
 
-def test_a_generation_that_no_operator_has_written_is_not_believed() -> None:
+def test_annotation_with_an_out_of_range_generation_is_rejected() -> None:
     assert read_annotation('{"serviceCertificate": "x", "serviceKey": "y", "lineage": [0, 10000000000]}') is None
     assert read_annotation('{"serviceCertificate": "x", "serviceKey": "y", "lineage": [-1, 0]}') is None

@@ -1,4 +1,4 @@
-"""Reading found volumes: every wait for what one holds ends, with a reason."""
+"""Scans of orphaned volumes. Every scan finishes, or fails with a reason."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CLAIM = claim("v-x")
 UNREPORTED = ContainerView()
 ANNOTATION = {"lineage": [0], "serviceKey": "0" * 64, "serviceCertificate": "PEM", "recoveryCount": 0}
 ENDED_AT = at(100)
-PLACED_AFTER = UNPLACED.total_seconds()
+SCHEDULING_TIMEOUT = UNPLACED.total_seconds()
 
 
 def scanner(container: ContainerView = UNREPORTED, **fields: Any) -> PodView:
@@ -33,13 +33,13 @@ def scanner(container: ContainerView = UNREPORTED, **fields: Any) -> PodView:
     return replace(named, labels={ROLE: Role.SCANNER.value}, scanner=container, **fields)
 
 
-def said(message: dict[str, Any] | str) -> ContainerView:
+def exited_with(message: dict[str, Any] | str) -> ContainerView:
     text = message if isinstance(message, str) else json.dumps(message)
     return ContainerView(terminated=Terminated(0, message=text, finished_at=ENDED_AT))
 
 
-def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> str | None:
-    """Why the volume is given up so many seconds after it was first to be read."""
+def failure_after(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> str | None:
+    """Return why the scan has failed `seconds` after it was first requested, or None."""
     ctx = context(
         NetworkStatus(),
         after=seconds,
@@ -57,10 +57,10 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
         (scanner(), 180, "3m"),
         (scanner(ContainerView(waiting_reason="ImagePullBackOff")), 180, "ImagePullBackOff"),
         (scanner(phase="Failed"), 180, "Failed"),
-        (scanner(unschedulable="no machine has the volume"), PLACED_AFTER, "no machine has the volume"),
+        (scanner(unschedulable="no machine has the volume"), SCHEDULING_TIMEOUT, "no machine has the volume"),
         (scanner(ContainerView(running=True, started_at=at(40))), 1840, ""),
         (scanner(ContainerView(running=True)), 1800, ""),
-        (scanner(said({"annotation": ANNOTATION, "problems": []})), 280, ""),
+        (scanner(exited_with({"annotation": ANNOTATION, "problems": []})), 280, ""),
     ],
     ids=[
         "no pod can be made",
@@ -73,9 +73,9 @@ def given_up(scanner: PodView | None, seconds: float, of: ClaimView = CLAIM) -> 
         "nothing can be written onto the claim",
     ],
 )
-def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, data: str, wording) -> None:
-    assert given_up(scanner, limit) is None
-    reason = given_up(scanner, limit + 1)
+def test_stuck_scan_times_out_with_a_reason(scanner: PodView | None, limit: float, data: str, wording) -> None:
+    assert failure_after(scanner, limit) is None
+    reason = failure_after(scanner, limit + 1)
     assert reason
     assert data in reason
     assert reason == wording
@@ -90,29 +90,31 @@ def test_every_wait_ends_with_a_reason(scanner: PodView | None, limit: float, da
     ],
     ids=["it shows nothing", "it crashed", "it was killed"],
 )
-def test_what_has_ended_without_a_word_is_not_waited_for(message: dict[str, Any] | str, why: str, wording) -> None:
-    reason = given_up(scanner(said(message)), 0)
+def test_scan_that_exits_without_an_annotation_fails_immediately(
+    message: dict[str, Any] | str, why: str, wording
+) -> None:
+    reason = failure_after(scanner(exited_with(message)), 0)
     assert reason
     assert why in reason
     assert reason == wording
 
 
-def test_a_claim_that_is_being_deleted_is_not_waited_for(wording) -> None:
-    reason = given_up(None, 0, of=replace(CLAIM, deleting=True))
+def test_scan_of_a_pvc_that_is_being_deleted_fails_immediately(wording) -> None:
+    reason = failure_after(None, 0, of=replace(CLAIM, deleting=True))
     assert reason
     assert reason == wording
 
 
-READS = scanner(ContainerView(running=True, started_at=START))
+RUNNING_SCANNER = scanner(ContainerView(running=True, started_at=START))
 
 
-def test_a_reading_may_last_as_long_as_it_comes_further(wording) -> None:
+def test_scan_times_out_only_when_it_stops_making_progress(wording) -> None:
     known = OrphanedVolume(name=CLAIM.name, uid=CLAIM.uid, reading_since=START)
     for after in range(0, 10_000, 290):
-        ctx = scanning(READS, after, read={READS.name: ReadProgress(after, 10_000)})
+        ctx = scanning(RUNNING_SCANNER, after, read={RUNNING_SCANNER.name: ReadProgress(after, 10_000)})
         known.read = scan_progress(ctx.observation, CLAIM, known)
         assert scan_failure(ctx, CLAIM, START, known.read) is None
-    stuck = scanning(READS, 9_860 + 301, read={READS.name: ReadProgress(9_860, 10_000)})
+    stuck = scanning(RUNNING_SCANNER, 9_860 + 301, read={RUNNING_SCANNER.name: ReadProgress(9_860, 10_000)})
     reason = scan_failure(stuck, CLAIM, START, scan_progress(stuck.observation, CLAIM, known))
     assert reason
     assert reason == wording
@@ -134,25 +136,25 @@ SPEC_DIGEST = scanner_digest(spec(), "operator:1")
         (scanner(spec_digest=SPEC_DIGEST), 181, True),
         (scanner(spec_digest=SPEC_DIGEST, unschedulable="no room"), 10**6, False),
         (scanner(spec_digest="another"), 1, True),
-        (replace(READS, spec_digest="another"), 10**6, False),
-        (scanner(said("Killed")), 280, False),
-        (scanner(said("Killed")), 281, True),
-        (scanner(said({"annotation": None, "problems": ["none"]})), 10**6, False),
+        (replace(RUNNING_SCANNER, spec_digest="another"), 10**6, False),
+        (scanner(exited_with("Killed")), 280, False),
+        (scanner(exited_with("Killed")), 281, True),
+        (scanner(exited_with({"annotation": None, "problems": ["none"]})), 10**6, False),
     ],
     ids=[
         "starts", "does not start", "waits for a machine", "was made of another spec", "reads already",
         "was killed just now", "was killed a while ago", "has read that there is nothing",
     ],
 )  # fmt: skip
-def test_another_pod_reads_in_the_place_of_one_that_did_not_become(of: PodView, after: float, makes_way: bool) -> None:
+def test_stuck_outdated_or_killed_scanner_is_replaced(of: PodView, after: float, makes_way: bool) -> None:
     ctx = scanning(of, after)
     assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx.observation, [CLAIM])) is makes_way
 
 
-def test_a_scanner_of_an_earlier_operator_is_heard_out_and_then_deleted() -> None:
+def test_scanner_of_an_earlier_operator_is_deleted_after_its_result_is_recorded() -> None:
     name = names.volume_scanner("bank", CLAIM.uid).replace("-scan-", "-explore-")
-    assert list(scan_changes(scanning(replace(READS, name=name), 1).observation, [CLAIM])) == []
-    ended = replace(scanner(said({"facts": ANNOTATION, "problems": []})), name=name)
+    assert list(scan_changes(scanning(replace(RUNNING_SCANNER, name=name), 1).observation, [CLAIM])) == []
+    ended = replace(scanner(exited_with({"facts": ANNOTATION, "problems": []})), name=name)
     [written] = scan_changes(scanning(ended, 200).observation, [CLAIM])
     assert isinstance(written, AnnotateClaim)
     scanned = replace(CLAIM, annotations={VOLUME_ANNOTATION: written.annotation})
@@ -160,10 +162,10 @@ def test_a_scanner_of_an_earlier_operator_is_heard_out_and_then_deleted() -> Non
 
 
 @pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
-def test_how_often_a_service_was_recovered_its_ledger_says_and_not_its_claim(key: str, count: int) -> None:
+def test_scanned_recovery_count_overrides_the_annotation_for_the_same_service(key: str, count: int) -> None:
     written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
     annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
-    ctx = scanning(scanner(said({"annotation": ANNOTATION, "problems": []})), 200)
+    ctx = scanning(scanner(exited_with({"annotation": ANNOTATION, "problems": []})), 200)
     changes = scan_changes(ctx.observation, [annotated])
     [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
     assert known is not None

@@ -49,8 +49,8 @@ from unit.domain.given import (
 )
 
 A, B = (record(name, serving=True, joined_at=START, machine=on(f"m-{name}")) for name in "ab")
-FILL = "j-backfill-0"
-RUNS = ContainerView(running=True)
+BACKFILL_POD = "j-backfill-0"
+RUNNING = ContainerView(running=True)
 
 
 def joiner(**fields: Any) -> NodeRecord:
@@ -58,11 +58,11 @@ def joiner(**fields: Any) -> NodeRecord:
     return record("j", **{**known, "serving": True, "joined_at": START, **fields})
 
 
-# Who starts so
+# Which joiners are backfilled
 
 
-def planned(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[bool]:
-    """Of each joiner that is planned through the first node, whether it starts before its volume has the ledger."""
+def planned_backfills(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[bool]:
+    """Plan joiners through the first node. Return whether each starts before its volume has the ledger."""
     said = {of.nodes[0].name: answers(of.nodes[0].name, primary=of.nodes[0].name, last_signed=last_signed)}
     for one in of.volumes:
         one.check = one.check or LedgerCheck(at=START, generation=0, newest_snapshot=100)
@@ -84,12 +84,12 @@ def damaged(of: NetworkStatus, name: str) -> NetworkStatus:
     return of
 
 
-def test_one_new_volume_at_a_time_is_backfilled() -> None:
-    assert planned(status(A, B), 2) == [True, False]
+def test_only_one_new_volume_is_backfilled_at_a_time() -> None:
+    assert planned_backfills(status(A, B), 2) == [True, False]
 
 
-def test_a_short_ledger_is_copied_by_the_node() -> None:
-    assert planned(status(A, B), last_signed=99) == [False]
+def test_short_ledger_is_not_backfilled() -> None:
+    assert planned_backfills(status(A, B), last_signed=99) == [False]
 
 
 @pytest.mark.parametrize(
@@ -103,20 +103,20 @@ def test_a_short_ledger_is_copied_by_the_node() -> None:
         pytest.param(with_used_volume(A, B, lineage=()), id="or what was sent to one that never joined"),
     ],
 )
-def test_otherwise_the_volume_gets_the_ledger_before_its_node_starts(of: NetworkStatus) -> None:
-    assert planned(of) == [False]
+def test_backfill_requires_a_new_volume_two_intact_copies_and_no_recovery(of: NetworkStatus) -> None:
+    assert planned_backfills(of) == [False]
 
 
-def test_through_a_primary_that_is_being_backfilled_nobody_joins_yet() -> None:
-    assert planned(status(joiner(), A, B)) == []
-    assert planned(with_used_volume(joiner(), A, B)) == []
+def test_no_joiner_is_planned_through_a_primary_that_is_being_backfilled() -> None:
+    assert planned_backfills(status(joiner(), A, B)) == []
+    assert planned_backfills(with_used_volume(joiner(), A, B)) == []
 
 
-# Its pod
+# The backfill pod
 
 
-def filler(name: str = FILL, **fields: Any) -> PodView:
-    known = {"labels": {labels.ROLE: "backfill"}, "stage": ContainerView(), "ccf": ContainerView(), "scanner": RUNS}
+def backfill_pod(name: str = BACKFILL_POD, **fields: Any) -> PodView:
+    known = {"labels": {labels.ROLE: "backfill"}, "stage": ContainerView(), "ccf": ContainerView(), "scanner": RUNNING}
     return pod(name, **{**known, **fields})
 
 
@@ -133,18 +133,24 @@ def failed(why: str, after: float = 0) -> Backfill:
 @pytest.mark.parametrize(
     ("shown", "after", "expected", "event"),
     [
-        pytest.param(filler(), 999, Backfill(), None, id="running"),
-        pytest.param(filler(scanner=ended_container(0)), 0, None, "BackfillComplete", id="succeeded"),
-        pytest.param(filler(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None, id="other owner"),
-        pytest.param(filler("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None, id="other try"),
+        pytest.param(backfill_pod(), 999, Backfill(), None, id="running"),
+        pytest.param(backfill_pod(scanner=ended_container(0)), 0, None, "BackfillComplete", id="succeeded"),
         pytest.param(
-            filler(scanner=ended_container(1, message="no room")), 0, failed("no room"), "BackfillFailed", id="error"
+            backfill_pod(scanner=ended_container(0), owner_uid="another"), 0, Backfill(), None, id="other owner"
         ),
-        pytest.param(filler(scanner=ended_container(143), deleting=True), 0, Backfill(), None, id="deleted"),
-        pytest.param(filler(scanner=ContainerView(), phase="Pending"), 1, Backfill(), None, id="pending"),
+        pytest.param(backfill_pod("j-backfill-7", scanner=ended_container(0)), 0, Backfill(), None, id="other try"),
+        pytest.param(
+            backfill_pod(scanner=ended_container(1, message="no room")),
+            0,
+            failed("no room"),
+            "BackfillFailed",
+            id="error",
+        ),
+        pytest.param(backfill_pod(scanner=ended_container(143), deleting=True), 0, Backfill(), None, id="deleted"),
+        pytest.param(backfill_pod(scanner=ContainerView(), phase="Pending"), 1, Backfill(), None, id="pending"),
     ],
 )
-def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
+def test_backfill_completes_only_when_its_own_pod_succeeds(
     shown: PodView, after: float, expected: Backfill | None, event: str | None
 ) -> None:
     assert updated_backfill(context_with(joiner(), shown, after=after).observation, joiner()) == expected
@@ -154,9 +160,9 @@ def test_a_volume_is_whole_only_when_its_own_pod_has_ended_well(
 @pytest.mark.parametrize(
     ("shown", "after"),
     [
-        pytest.param(filler(scanner=ended_container(137)), 0, id="killed"),
-        pytest.param(filler(scanner=ContainerView(), phase="Failed"), 0, id="evicted"),
-        pytest.param(filler(scanner=ContainerView(), phase="Pending"), 9999, id="never started"),
+        pytest.param(backfill_pod(scanner=ended_container(137)), 0, id="killed"),
+        pytest.param(backfill_pod(scanner=ContainerView(), phase="Failed"), 0, id="evicted"),
+        pytest.param(backfill_pod(scanner=ContainerView(), phase="Pending"), 9999, id="never started"),
     ],
 )
 def test_a_pod_that_fails_without_a_message_counts_as_a_failure(shown: PodView, after: float, wording) -> None:
@@ -178,26 +184,29 @@ def test_a_pod_that_fails_without_a_message_counts_as_a_failure(shown: PodView, 
         pytest.param(-9999, 1, 10, False, id="a pod before it had come further"),
     ],
 )
-def test_one_that_comes_no_further_has_failed(
+def test_backfill_without_progress_times_out(
     noted_at: float | None, says: int | None, after: float, given_up: bool, wording
 ) -> None:
     noted = StageProgress(done=5, total=9, at=at(noted_at)) if noted_at is not None else None
-    node, read = joiner(backfill=Backfill(read=noted)), {FILL: ReadProgress(says, 9)} if says is not None else {}
-    found = updated_backfill(context_with(node, filler(), after=after, read=read).observation, node)
+    node, read = (
+        joiner(backfill=Backfill(read=noted)),
+        {BACKFILL_POD: ReadProgress(says, 9)} if says is not None else {},
+    )
+    found = updated_backfill(context_with(node, backfill_pod(), after=after, read=read).observation, node)
     assert (found == failed(found.message, after)) is given_up
     if given_up:
         assert found.message == wording
 
 
-def test_people_read_how_far_it_has_come_and_why_it_has_failed(wording) -> None:
+def test_backfill_message_shows_the_progress_and_the_last_failure(wording) -> None:
     node = joiner(backfill=failed("no room"))
-    ctx = context_with(node, filler("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
+    ctx = context_with(node, backfill_pod("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
     said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx.observation, node))).status)
     assert all(data in said for data in ("v-j", "5.0 MiB", "no room"))
     assert said == wording
 
 
-def test_a_person_is_asked_when_it_fails_again_and_again(wording) -> None:
+def test_third_backfill_failure_suggests_deleting_the_node_pod(wording) -> None:
     assert advise_on_backfills(context_with(joiner(backfill=Backfill(failures=2)))) is None
     step = advise_on_backfills(context_with(joiner(backfill=Backfill(failures=3))))
     assert step is not None
@@ -205,7 +214,7 @@ def test_a_person_is_asked_when_it_fails_again_and_again(wording) -> None:
     assert step.next_step == wording
 
 
-def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:
+def test_unfinished_backfill_is_restored_from_pod_labels_when_the_status_is_rebuilt() -> None:
     def rebuilt(node: NodeRecord) -> Backfill | None:
         [change] = (one for one in label_changes(context_with(node)) if one.pod == "j")
         shown = pod("j", generation=0, labels={key: value for key, value in change.labels if value is not None})
@@ -214,11 +223,15 @@ def test_a_status_that_is_rebuilt_knows_of_it_as_long_as_it_lasts() -> None:
     assert (rebuilt(joiner()), rebuilt(joiner(backfill=None))) == (Backfill(), None)
 
 
-def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failure() -> None:
-    assert list(backfill_changes(context_with(joiner(joined_at=None, serving=False)))) == [BackfillVolume("j", FILL)]
-    assert list(backfill_changes(context_with(joiner(), filler()))) == []
+def test_backfill_pod_is_created_when_the_node_runs_and_retried_after_a_delay() -> None:
+    assert list(backfill_changes(context_with(joiner(joined_at=None, serving=False)))) == [
+        BackfillVolume("j", BACKFILL_POD)
+    ]
+    assert list(backfill_changes(context_with(joiner(), backfill_pod()))) == []
     again = joiner(backfill=failed("no room"))
-    assert list(backfill_changes(context_with(again, filler(), after=4))) == [DeletePod(FILL, f"uid-{FILL}")]
+    assert list(backfill_changes(context_with(again, backfill_pod(), after=4))) == [
+        DeletePod(BACKFILL_POD, f"uid-{BACKFILL_POD}")
+    ]
     assert list(backfill_changes(context_with(again, after=5))) == [BackfillVolume("j", "j-backfill-1")]
 
 
@@ -231,35 +244,37 @@ def test_it_has_a_pod_as_soon_as_its_node_runs_and_another_a_while_after_a_failu
         pytest.param(joiner(), {"attempt": attempt()}, id="a recovery"),
     ],
 )
-def test_its_pod_goes(node: NodeRecord, of: dict[str, Any]) -> None:
+def test_backfill_pod_is_deleted_on_completion_node_stop_or_recovery(node: NodeRecord, of: dict[str, Any]) -> None:
     assert list(backfill_changes(context_with(node, of=of))) == []
-    assert list(backfill_changes(context_with(node, filler(), of=of))) == [DeletePod(FILL, f"uid-{FILL}")]
+    assert list(backfill_changes(context_with(node, backfill_pod(), of=of))) == [
+        DeletePod(BACKFILL_POD, f"uid-{BACKFILL_POD}")
+    ]
 
 
-def test_the_plan_that_its_pods_mount_is_made_again_if_somebody_deletes_it() -> None:
+def test_deleted_config_map_is_recreated_during_a_backfill() -> None:
     assert CreateNode("j") in pod_changes(context_with(joiner()))
     assert CreateNode("j") not in pod_changes(context_with(joiner(backfill=None)))
 
 
-# Who sends it
+# The sender
 
 
-def sent(failures: int, *others: PodView, **fields: Any) -> list[Effect]:
+def sender_effects(failures: int, *others: PodView, **fields: Any) -> list[Effect]:
     name = f"j-backfill-{failures}"
     read = {name: ReadProgress(0, 0, awaits_history=True)}
     return list(
         sender_changes(
-            context_with(joiner(backfill=Backfill(failures=failures)), filler(name), *others, read=read, **fields)
+            context_with(joiner(backfill=Backfill(failures=failures)), backfill_pod(name), *others, read=read, **fields)
         )
     )
 
 
-def test_it_is_sent_from_whom_it_joined_through_and_from_the_next_if_that_fails_or_is_silent() -> None:
-    assert sent(0) == [SendHistory("j", "b", FILL)]
-    assert sent(1) == [SendHistory("j", "a", "j-backfill-1")]
-    assert sent(2) == [SendHistory("j", "b", "j-backfill-2")]
-    assert sent(0, answers=quorum("a", "j")) == [SendHistory("j", "a", FILL)]
-    assert sent(0, answers=quorum("j")) == []
+def test_backfill_source_is_the_join_target_and_rotates_on_failure_or_no_response() -> None:
+    assert sender_effects(0) == [SendHistory("j", "b", BACKFILL_POD)]
+    assert sender_effects(1) == [SendHistory("j", "a", "j-backfill-1")]
+    assert sender_effects(2) == [SendHistory("j", "b", "j-backfill-2")]
+    assert sender_effects(0, answers=quorum("a", "j")) == [SendHistory("j", "a", BACKFILL_POD)]
+    assert sender_effects(0, answers=quorum("j")) == []
 
 
 @pytest.mark.parametrize(
@@ -272,13 +287,15 @@ def test_it_is_sent_from_whom_it_joined_through_and_from_the_next_if_that_fails_
         pytest.param("v-j", True, {"v-j": claim("v-j")}, False, id="a new node needs the volume"),
     ],
 )
-def test_a_sender_stays_unless_it_is_in_the_way(beside: str, ready: bool, claims: dict[str, Any], stays: bool) -> None:
-    sender = pod(f"{FILL}-history", labels={labels.ROLE: "sender"}, claim=beside, ready=ready)
+def test_sender_without_a_node_is_deleted_if_it_is_unready_or_blocks_its_volume(
+    beside: str, ready: bool, claims: dict[str, Any], stays: bool
+) -> None:
+    sender = pod(f"{BACKFILL_POD}-history", labels={labels.ROLE: "sender"}, claim=beside, ready=ready)
     given = {"claims": claims} if claims else {}
-    assert sent(0, sender, **given) == ([] if stays else [DeletePod(sender.name, sender.uid)])
+    assert sender_effects(0, sender, **given) == ([] if stays else [DeletePod(sender.name, sender.uid)])
 
 
-# What it does not count for
+# Restrictions until the backfill completes
 
 
 def gets_clients(node: NodeRecord) -> bool:
@@ -286,27 +303,27 @@ def gets_clients(node: NodeRecord) -> bool:
     return (labels.TRAFFIC, "true") in changes[0].labels
 
 
-def test_its_node_gets_no_clients() -> None:
+def test_node_gets_no_client_traffic_during_its_backfill() -> None:
     assert (gets_clients(joiner()), gets_clients(joiner(backfill=None))) == (False, True)
 
 
-def test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended() -> None:
+def test_volume_with_an_unfinished_backfill_does_not_count_for_a_recovery() -> None:
     nodes = joiner(), joiner(ended=end()), joiner(backfill=None)
     assert [tolerated_volume_losses(context_with(node)) for node in nodes] == [0, 0, 1]
 
 
-def test_no_backup_is_made_of_it() -> None:
+def test_node_with_an_unfinished_backfill_is_not_chosen_for_a_backup() -> None:
     assert choose_node(status(joiner())) is None
 
 
-def test_the_last_node_with_the_whole_ledger_is_not_removed() -> None:
+def test_last_node_with_a_complete_ledger_is_not_removed() -> None:
     both = {"whole", "filled"}
     now = Membership(both, set(), both, "filled", incomplete={"filled"})
     assert next_change(now, (), ["whole"], 1) == NodeChange()
     assert next_change(Membership(both, set(), both, "filled"), (), ["whole"], 1) == NodeChange(remove=("whole",))
 
 
-def test_members_are_not_asked_to_remove_it() -> None:
+def test_members_are_not_asked_to_remove_the_last_node_with_a_complete_ledger() -> None:
     ctx = context_with(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=1))
     now = current_membership(ctx, view(ctx))
     assert now is not None
@@ -314,18 +331,18 @@ def test_members_are_not_asked_to_remove_it() -> None:
     assert len(ensure_nodes(ctx, view(ctx)).remove) == 1
 
 
-def test_a_damaged_ledger_beside_it_goes_before_a_whole_one() -> None:
+def test_node_with_a_damaged_ledger_is_removed_first_during_a_backfill() -> None:
     ctx = context_with(joiner(), answers=quorum("j", "a", "b"), spec=spec(nodes=2))
     damaged(ctx.status, "v-a")
     assert ensure_nodes(ctx, view(ctx)).spare == (node_id("a"), node_id("b"))
 
 
-def test_a_full_volume_is_an_obstacle_and_is_tried_again() -> None:
+def test_backfill_on_a_full_volume_is_reported_as_an_obstacle_and_retried() -> None:
     said = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
     of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
-    ended = filler("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
+    ended = backfill_pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
     of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}).observation, of.nodes[2])
-    ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNS)})
+    ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNNING)})
     told = [(it.object, it.missing_bytes) for it in find_obstacles(ctx) if "ENOSPC" in it.message]
     assert told == [("PersistentVolumeClaim v-j", 7)]
     assert advise_on_backfills(ctx) is None

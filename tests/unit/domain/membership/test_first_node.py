@@ -38,24 +38,24 @@ ABC = [record("a", command=Command.START), record("b"), record("c")]
 EMPTY = NetworkStatus()
 
 
-def begun(**observed: Any) -> Draft:
+def with_first_node(**observed: Any) -> Draft:
     ctx = context(EMPTY, **observed)
     plan_first_node(ctx)
     return ctx
 
 
 def test_the_first_node_starts_a_service_on_a_new_volume() -> None:
-    [first] = begun().status.nodes
+    [first] = with_first_node().status.nodes
     assert (first.command, first.generation, first.name) == (Command.START, 0, "bank-0f1e2-0")
 
 
 def starting(view_of_it: Any = None, **fields: Any) -> NetworkStatus:
-    of = begun().status.model_copy(deep=True)
+    of = with_first_node().status.model_copy(deep=True)
     of.nodes[0] = of.nodes[0].model_copy(update={"pod_uid": "u", **fields})
     return of
 
 
-def tries(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
+def nodes_after_retry(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
     known: dict[str, Any] = {"pods": {}}
     ctx = context(of, **{**known, **observed})
     retry_first_node(ctx)
@@ -63,7 +63,7 @@ def tries(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
 
 
 CORRECTED: dict[str, Any] = {"spec": spec(image="ccf:8")}
-GAVE_UP = end().model_copy(update={"exit_code": 1})
+EXITED_WITH_ERROR = end().model_copy(update={"exit_code": 1})
 
 
 @pytest.mark.parametrize(
@@ -75,21 +75,21 @@ GAVE_UP = end().model_copy(update={"exit_code": 1})
     ],
     ids=["the spec", "a file it refers to", "the storage"],
 )
-def test_a_first_node_that_ended_is_tried_again_when_what_it_is_made_of_changes(changed: Any) -> None:
-    failed = starting(ended=GAVE_UP)
-    assert len(tries(failed)) == 1
-    first, second = tries(failed, **changed)
+def test_failed_first_node_is_retried_once_for_each_change_of_its_inputs(changed: Any) -> None:
+    failed = starting(ended=EXITED_WITH_ERROR)
+    assert len(nodes_after_retry(failed)) == 1
+    first, second = nodes_after_retry(failed, **changed)
     assert first.stop is not None
     assert second.volume != first.volume
     assert second.tries == 0
     again = failed.model_copy(update={"nodes": [first, second]})
-    assert len(tries(again, **changed)) == 2, "once for each change"
+    assert len(nodes_after_retry(again, **changed)) == 2, "once for each change"
 
 
 @pytest.mark.parametrize(
     ("ended", "tried"),
     [
-        (GAVE_UP, 2),
+        (EXITED_WITH_ERROR, 2),
         (end(TerminationEvidence.NEVER_STARTED), 2),
         (end(TerminationEvidence.NEVER_STARTED).model_copy(update={"unseen": True}), 1),
         (end(), 1),
@@ -105,11 +105,11 @@ def test_a_first_node_that_ended_is_tried_again_when_what_it_is_made_of_changes(
         "its machine is out of service",
     ],
 )
-def test_one_that_may_have_served_before_it_ended_is_not_replaced(ended: Ended, tried: int) -> None:
-    assert len(tries(starting(ended=ended), **CORRECTED)) == tried
+def test_first_node_that_may_have_served_clients_is_not_replaced(ended: Ended, tried: int) -> None:
+    assert len(nodes_after_retry(starting(ended=ended), **CORRECTED)) == tried
 
 
-def test_fields_that_a_later_operator_knows_are_no_correction() -> None:
+def test_new_spec_fields_with_default_values_do_not_trigger_a_retry() -> None:
     class LaterStorage(Storage):
         novelty: str = "off"
 
@@ -121,48 +121,48 @@ def test_fields_that_a_later_operator_knows_are_no_correction() -> None:
 
     now = spec(storage={"size": "7Gi"})
     later = LaterSpec.model_validate(now.model_dump(mode="json", by_alias=True))
-    failed = starting(ended=GAVE_UP)
-    failed.nodes[0].started_from = begun(spec=now).status.nodes[0].started_from
-    assert len(tries(failed, spec=later)) == 1
-    assert len(tries(failed, spec=later.model_copy(update={"novelty": "on"}))) == 2
+    failed = starting(ended=EXITED_WITH_ERROR)
+    failed.nodes[0].started_from = with_first_node(spec=now).status.nodes[0].started_from
+    assert len(nodes_after_retry(failed, spec=later)) == 1
+    assert len(nodes_after_retry(failed, spec=later.model_copy(update={"novelty": "on"}))) == 2
 
 
-def test_one_that_cannot_start_is_replaced_too() -> None:
+def test_first_node_that_cannot_start_is_replaced_when_the_spec_changes() -> None:
     stuck = pod("bank-0f1e2-0", uid="u", ccf=ContainerView(waiting_reason="ImagePullBackOff"))
-    assert len(tries(starting(), pods={stuck.name: stuck}, **CORRECTED)) == 2
+    assert len(nodes_after_retry(starting(), pods={stuck.name: stuck}, **CORRECTED)) == 2
 
 
-NEVER = end(TerminationEvidence.NEVER_STARTED)
+NEVER_STARTED = end(TerminationEvidence.NEVER_STARTED)
 
 
-def test_one_that_never_started_is_tried_again_by_itself_each_time_later_and_on_the_same_volume() -> None:
-    assert len(tries(starting(ended=NEVER), after=4.9)) == 1
-    first, second = tries(starting(ended=NEVER), after=5)
+def test_first_node_that_never_started_is_retried_with_backoff_on_the_same_volume() -> None:
+    assert len(nodes_after_retry(starting(ended=NEVER_STARTED), after=4.9)) == 1
+    first, second = nodes_after_retry(starting(ended=NEVER_STARTED), after=5)
     assert (second.volume, second.generation, second.tries) == (first.volume, 1, 1)
-    assert len(tries(starting(ended=NEVER, tries=3), after=39)) == 1
-    assert len(tries(starting(ended=NEVER, tries=3), after=40)) == 2
-    assert len(tries(starting(ended=NEVER, tries=99), after=300)) == 2
+    assert len(nodes_after_retry(starting(ended=NEVER_STARTED, tries=3), after=39)) == 1
+    assert len(nodes_after_retry(starting(ended=NEVER_STARTED, tries=3), after=40)) == 2
+    assert len(nodes_after_retry(starting(ended=NEVER_STARTED, tries=99), after=300)) == 2
 
 
 @pytest.mark.parametrize(("before", "same"), [(0, False), (1, False), (2, True), (3, False), (4, True), (5, True)])
-def test_where_stage_keeps_failing_another_volume_is_made_seldom(before: int, same: bool) -> None:
-    failed = NEVER.model_copy(update={"never_ran": NeverRan.STAGE_FAILED, "exit_code": 1})
-    first, second = tries(starting(ended=failed, tries=before), after=10**4)
+def test_repeated_staging_failures_get_a_new_volume_less_and_less_often(before: int, same: bool) -> None:
+    failed = NEVER_STARTED.model_copy(update={"never_ran": NeverRan.STAGE_FAILED, "exit_code": 1})
+    first, second = nodes_after_retry(starting(ended=failed, tries=before), after=10**4)
     assert (first.volume == second.volume) is same
 
 
 @pytest.mark.parametrize(("code", "again"), [(1, True), (137, True), (2, False), (3, False), (6, False), (None, False)])
-def test_what_stage_refuses_is_not_tried_on_another_volume(code: int | None, again: bool) -> None:
-    """The volume shows more than the status knows, so another service may be there already."""
-    refused = NEVER.model_copy(update={"never_ran": NeverRan.STAGE_FAILED, "exit_code": code})
-    assert (len(tries(starting(ended=refused), after=10**4)) == 2) is again
+def test_first_node_is_not_retried_after_stage_refuses_the_volume(code: int | None, again: bool) -> None:
+    """The volume holds more than the status records, so another service may already exist."""
+    refused = NEVER_STARTED.model_copy(update={"never_ran": NeverRan.STAGE_FAILED, "exit_code": code})
+    assert (len(nodes_after_retry(starting(ended=refused), after=10**4)) == 2) is again
 
 
-def test_a_volume_whose_machine_does_not_work_or_that_is_of_another_storage_is_not_used_again() -> None:
+def test_volume_on_an_unready_host_or_with_other_storage_settings_is_not_reused() -> None:
     def same(**changes: Any) -> bool:
-        of = starting(ended=NEVER)
+        of = starting(ended=NEVER_STARTED)
         of.volumes[0] = of.volumes[0].model_copy(update=changes)
-        first, second = tries(of, after=5, machines={"m1": machine(), "m2": machine("m2", ready=False)})
+        first, second = nodes_after_retry(of, after=5, machines={"m1": machine(), "m2": machine("m2", ready=False)})
         return first.volume == second.volume
 
     assert same()
@@ -172,16 +172,16 @@ def test_a_volume_whose_machine_does_not_work_or_that_is_of_another_storage_is_n
 
 
 @pytest.mark.parametrize("state", sorted(UNTIL_IT_RUNS - {PodState.STAGING}))
-def test_one_whose_pod_never_becomes_makes_way_for_another_on_a_volume_of_its_own(state: PodState) -> None:
+def test_stuck_first_node_is_replaced_on_a_new_volume_after_the_deadline(state: PodState) -> None:
     stuck = pod("bank-0f1e2-0", uid="u", ccf=ContainerView(), stage=ContainerView())
     of = starting(state=state, state_since=at(0))
-    assert len(tries(of, pods={stuck.name: stuck}, after=600)) == 1
-    first, second = tries(of, pods={stuck.name: stuck}, after=601)
+    assert len(nodes_after_retry(of, pods={stuck.name: stuck}, after=600)) == 1
+    first, second = nodes_after_retry(of, pods={stuck.name: stuck}, after=601)
     assert (first.stop, second.tries) == ("NotStarted", 1)
     assert second.volume != first.volume, "it has not ended yet"
 
 
-def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_machine_is_gone() -> None:
+def test_unscheduled_first_node_is_replaced_if_its_pvc_or_host_is_unavailable() -> None:
     unplaced = pod("bank-0f1e2-0", uid="u", machine=None, ccf=ContainerView(), stage=ContainerView())
 
     def replaced(bound: ClaimView | None, on: str | None = None) -> bool:
@@ -190,7 +190,10 @@ def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_ma
         of.volumes[0] = of.volumes[0].model_copy(update={"machine": on, "uid": f"uid-{name}"})
         claims = {name: replace(bound, name=name, uid=f"uid-{name}")} if bound is not None else {}
         machines = {"m1": machine(), "m2": machine("m2", ready=False)}
-        return len(tries(of, pods={unplaced.name: unplaced}, claims=claims, machines=machines, after=10**5)) == 2
+        return (
+            len(nodes_after_retry(of, pods={unplaced.name: unplaced}, claims=claims, machines=machines, after=10**5))
+            == 2
+        )
 
     assert not replaced(claim("x", phase="Pending", volume_name=None))
     assert not replaced(claim("x"))
@@ -199,54 +202,54 @@ def test_one_without_a_place_has_a_successor_at_once_where_its_volume_or_that_ma
     assert replaced(None)
 
 
-def test_one_without_a_place_is_stopped_at_its_deadline() -> None:
+def test_unscheduled_first_node_is_stopped_at_its_deadline() -> None:
     unplaced = pod("bank-0f1e2-0", uid="u", machine=None, ccf=ContainerView(), stage=ContainerView())
     of = starting(state=PodState.UNSCHEDULED, state_since=at(0))
-    assert [one.stop for one in tries(of, pods={unplaced.name: unplaced}, after=600)] == [None]
-    assert [one.stop for one in tries(of, pods={unplaced.name: unplaced}, after=601)] == ["NotStarted"]
+    assert [one.stop for one in nodes_after_retry(of, pods={unplaced.name: unplaced}, after=600)] == [None]
+    assert [one.stop for one in nodes_after_retry(of, pods={unplaced.name: unplaced}, after=601)] == ["NotStarted"]
 
 
 @pytest.mark.parametrize(("phase", "before", "same"), [("Pending", 0, True), ("Bound", 0, False), ("Bound", 2, True)])
-def test_the_next_takes_its_volume_unless_that_may_have_kept_it_unplaced(phase: str, before: int, same: bool) -> None:
-    of = starting(ended=NEVER.model_copy(update={"never_ran": NeverRan.NEVER_BOUND}), tries=before)
+def test_retry_reuses_the_volume_unless_it_may_have_prevented_scheduling(phase: str, before: int, same: bool) -> None:
+    of = starting(ended=NEVER_STARTED.model_copy(update={"never_ran": NeverRan.NEVER_BOUND}), tries=before)
     name = of.volumes[0].name
     of.volumes[0].uid = f"uid-{name}"
     claims = {name: claim(name, phase=phase, volume_name="pv" if phase == "Bound" else None)}
-    first, second = tries(of, claims=claims, after=300)
+    first, second = nodes_after_retry(of, claims=claims, after=300)
     assert (first.volume == second.volume) is same
 
 
-def test_one_that_runs_is_left_alone() -> None:
+def test_running_first_node_is_not_replaced_when_the_spec_changes() -> None:
     running = pod("bank-0f1e2-0", uid="u")
-    assert len(tries(starting(), pods={running.name: running}, **CORRECTED)) == 1
+    assert len(nodes_after_retry(starting(), pods={running.name: running}, **CORRECTED)) == 1
 
 
-def test_how_many_nodes_follow_and_how_they_recover_is_no_reason_for_another_try() -> None:
-    failed = starting(ended=GAVE_UP)
-    assert len(tries(failed, spec=spec(nodes=5, recovery={"mode": "Manual"}))) == 1
+def test_changing_the_node_count_or_recovery_mode_does_not_trigger_a_retry() -> None:
+    failed = starting(ended=EXITED_WITH_ERROR)
+    assert len(nodes_after_retry(failed, spec=spec(nodes=5, recovery={"mode": "Manual"}))) == 1
 
 
-def test_no_try_is_made_while_something_is_missing_or_once_there_is_a_service() -> None:
-    failed = starting(ended=GAVE_UP)
-    assert len(tries(failed, inputs=inputs("missing"), **CORRECTED)) == 1
+def test_first_node_is_not_retried_if_an_input_is_missing_or_a_service_exists() -> None:
+    failed = starting(ended=EXITED_WITH_ERROR)
+    assert len(nodes_after_retry(failed, inputs=inputs("missing"), **CORRECTED)) == 1
     made = failed.model_copy(update={"service": ServiceStatus(public_key=OLD)})
-    assert len(tries(made, **CORRECTED)) == 1
+    assert len(nodes_after_retry(made, **CORRECTED)) == 1
 
 
-def met(of: list[NodeRecord], said: dict[str, NodeAnswers]) -> str | None:
+def identified_key(of: list[NodeRecord], said: dict[str, NodeAnswers]) -> str | None:
     ctx = context(status(*of, service=ServiceStatus()), answers=said)
     return identified_service(ctx).public_key
 
 
-def test_the_service_is_met_once_its_first_node_leads_it() -> None:
-    assert met(ABC[:1], quorum("a")) == OLD
-    assert met(ABC[:1], {"a": answers("a", configs=None)}) is None
-    assert met(ABC[:1], {"a": answers("a", configs=[config("a")])}) is None
+def test_service_is_identified_once_the_first_node_is_its_primary() -> None:
+    assert identified_key(ABC[:1], quorum("a")) == OLD
+    assert identified_key(ABC[:1], {"a": answers("a", configs=None)}) is None
+    assert identified_key(ABC[:1], {"a": answers("a", configs=[config("a")])}) is None
 
 
-def test_a_first_node_that_is_being_replaced_makes_no_service() -> None:
-    # It may still answer; the service it made ends with it.
+def test_first_node_that_is_being_replaced_does_not_identify_the_service() -> None:
+    # The node may still respond, but its service terminates with it.
     going = record("a", command=Command.START, stop="Replaced")
     said = {**quorum("a"), **quorum("z", key=NEW)}
-    assert met([going, record("z", command=Command.START)], said) == NEW
-    assert met([going], said) is None
+    assert identified_key([going, record("z", command=Command.START)], said) == NEW
+    assert identified_key([going], said) is None

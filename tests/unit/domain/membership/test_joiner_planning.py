@@ -30,32 +30,32 @@ from unit.domain.given import (
 )
 
 A = record("a", command=Command.START)
-CHOSEN = chosen_node("a", public_key="key")
+WINNER = chosen_node("a", public_key="key")
 
 
-def free(of: VolumeRecord, *nodes: NodeRecord, **fields: Any) -> bool:
-    """Whether a joiner would be given this volume."""
+def is_free(of: VolumeRecord, *nodes: NodeRecord, **fields: Any) -> bool:
+    """Return whether a joiner could use this volume."""
     observed = {key: fields.pop(key) for key in ("claims", "machines", "spec") if key in fields}
     ctx = context(status(*nodes, volumes=[volume("v-a", machine="m9"), of], **fields), **observed)
     return of.name in [found.name for found in free_volumes(ctx)]
 
 
-def test_a_volume_is_free_when_all_that_used_it_have_ended() -> None:
-    assert free(volume("v-b"), A, record("b", ended=end()))
-    assert not free(volume("v-b"), A, record("b", ended=end()), record("b2", volume="v-b"))
+def test_volume_is_free_once_all_its_nodes_have_terminated() -> None:
+    assert is_free(volume("v-b"), A, record("b", ended=end()))
+    assert not is_free(volume("v-b"), A, record("b", ended=end()), record("b2", volume="v-b"))
 
 
 def test_the_ledger_of_a_dead_member_is_kept_for_a_recovery() -> None:
     dead = record("b", ended=end())
-    assert not free(volume("v-b"), A, dead, configuration=configuration("a", "b"))
-    assert free(volume("v-b"), A, dead, configuration=configuration("a"))
+    assert not is_free(volume("v-b"), A, dead, configuration=configuration("a", "b"))
+    assert is_free(volume("v-b"), A, dead, configuration=configuration("a"))
 
 
-def test_in_a_recovery_losers_leave_their_volumes_but_not_those_nobody_could_reach() -> None:
+def test_volumes_of_losing_candidates_are_free_unless_unreachable_or_timed_out() -> None:
     dead, running = record("b", ended=end()), attempt(candidate("b", result="Damaged"))
-    assert free(volume("v-b"), dead, configuration=configuration("a", "b"), attempt=running)
+    assert is_free(volume("v-b"), dead, configuration=configuration("a", "b"), attempt=running)
     for result in ("Unreachable", "TimedOut"):
-        assert not free(volume("v-b"), dead, attempt=attempt(candidate("b", result=result)))
+        assert not is_free(volume("v-b"), dead, attempt=attempt(candidate("b", result=result)))
 
 
 @pytest.mark.parametrize(
@@ -69,8 +69,8 @@ def test_in_a_recovery_losers_leave_their_volumes_but_not_those_nobody_could_rea
     ],
     ids=["gone", "another", "going", "never bound", "lost"],
 )
-def test_a_claim_that_is_not_there_as_it_was_is_no_volume(claims: Any) -> None:
-    assert not free(volume("v-b"), A, record("b", ended=end()), claims=claims)
+def test_volume_with_a_missing_replaced_or_unbound_pvc_is_not_free(claims: Any) -> None:
+    assert not is_free(volume("v-b"), A, record("b", ended=end()), claims=claims)
 
 
 @pytest.mark.parametrize(
@@ -78,20 +78,20 @@ def test_a_claim_that_is_not_there_as_it_was_is_no_volume(claims: Any) -> None:
     [{}, {"m2": machine("m2", ready=False)}, {"m2": machine("m2", out_of_service=True)}],
     ids=["gone", "not ready", "out of service"],
 )
-def test_a_volume_on_a_machine_that_does_not_work_is_not_given_out(machines: Any) -> None:
-    # Also when the node that died with the machine is long forgotten.
-    assert free(volume("v-b", machine="m2"), A, machines={"m2": machine("m2")})
-    assert not free(volume("v-b", machine="m2"), A, machines=machines)
+def test_volume_on_an_unavailable_host_is_not_free(machines: Any) -> None:
+    # This also applies when the node that was lost with the host no longer has a record.
+    assert is_free(volume("v-b", machine="m2"), A, machines={"m2": machine("m2")})
+    assert not is_free(volume("v-b", machine="m2"), A, machines=machines)
 
 
-def test_nor_one_on_a_machine_that_another_node_holds_or_one_set_aside() -> None:
+def test_volume_that_is_set_aside_or_on_an_occupied_host_is_not_free() -> None:
     held = {"m9": machine("m9")}
-    assert not free(volume("v-b", machine="m9"), A, machines=held)
-    assert free(volume("v-b", machine="m9"), A, machines=held, spec=spec(pods={"hostSpread": "Preferred"}))
-    assert not free(volume("v-b", set_aside="nothing starts on it"), A)
+    assert not is_free(volume("v-b", machine="m9"), A, machines=held)
+    assert is_free(volume("v-b", machine="m9"), A, machines=held, spec=spec(pods={"hostSpread": "Preferred"}))
+    assert not is_free(volume("v-b", set_aside="nothing starts on it"), A)
 
 
-def test_where_nodes_need_not_be_apart_they_are_as_far_as_possible() -> None:
+def test_preferred_host_spread_ranks_volumes_on_occupied_hosts_last() -> None:
     volumes = [volume("v-a", machine="m1"), volume("v-b", machine="m2"), volume("v-c", machine="m3")]
     runs = record("b", machine=on("m1"), volume="v-d")
     machines = {name: machine(name) for name in ("m1", "m2", "m3")}
@@ -99,7 +99,7 @@ def test_where_nodes_need_not_be_apart_they_are_as_far_as_possible() -> None:
     assert [found.name for found in free_volumes(ctx)] == ["v-b", "v-c", "v-a"]
 
 
-def test_a_volume_without_room_is_tried_again_until_the_spec_gives_new_ones_more() -> None:
+def test_full_volume_is_retried_until_the_spec_requests_larger_volumes() -> None:
     full = JoinFailures(count=1, last_at=at(0), full_volume="v-b")
     then, now = spec(storage={"size": "1Gi"}), spec(storage={"size": "2Gi"})
     of = status(volumes=[volume("v-b", storage=storage_digest(then))], join_failures=full)
@@ -118,7 +118,7 @@ def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume
     assert second.generation == 0
 
 
-def test_a_joiner_is_told_where_the_node_it_joins_through_takes_joiners() -> None:
+def test_join_address_uses_the_join_port_of_the_target() -> None:
     target = record("a", join_port=8444)
     ctx = context(status(target))
     plan_joiners(ctx, WantedJoiners(1, target, "PEM", ctx.node_spec))
@@ -126,10 +126,10 @@ def test_a_joiner_is_told_where_the_node_it_joins_through_takes_joiners() -> Non
 
 
 @pytest.mark.parametrize(("snapshot", "planned"), [(None, 0), (40, 1)])
-def test_a_joiner_of_the_next_major_version_waits_for_a_snapshot_where_it_joins(
+def test_joiner_of_the_next_major_version_waits_for_a_snapshot_on_its_target(
     snapshot: int | None, planned: int
 ) -> None:
-    # It would end for want of one, and three that do stop the upgrade.
+    # Without a snapshot the joiner would exit, and three such failures stop the upgrade.
     written = LedgerVersions(oldest="6.0.28", newest="6.0.28", running="6.0.28")
     nodes = [record(name, ccf_version="ccf-6.0.28") for name in "ab"]
     checks = [LedgerCheck(at=at(0), generation=0, newest_snapshot=seqno) for seqno in (snapshot, 40)]
@@ -140,7 +140,7 @@ def test_a_joiner_of_the_next_major_version_waits_for_a_snapshot_where_it_joins(
     assert len(ctx.status.nodes) == 2 + planned
 
 
-def test_a_new_volume_waits_until_joiners_on_used_ones_have_their_machines() -> None:
+def test_new_volume_waits_until_joiners_on_reused_volumes_are_scheduled() -> None:
     ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(2, A, "PEM", ctx.node_spec))
     assert [r.volume for r in ctx.status.nodes[2:]] == ["v-b"]
@@ -149,7 +149,7 @@ def test_a_new_volume_waits_until_joiners_on_used_ones_have_their_machines() -> 
     assert [r.generation for r in ctx.status.nodes[2:]] == [1, 0]
 
 
-def test_nor_does_it_wait_for_ever() -> None:
+def test_wait_for_joiners_on_reused_volumes_has_a_time_limit() -> None:
     ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
     ctx.status.nodes[2].planned_at = ctx.now - PLACING
@@ -157,14 +157,14 @@ def test_nor_does_it_wait_for_ever() -> None:
     assert len(ctx.status.nodes) == 4
 
 
-def test_whoever_makes_way_for_the_winner_holds_neither_volume_nor_machine() -> None:
+def test_volume_of_a_fenced_node_is_free_once_a_winner_is_chosen() -> None:
     bystander = record("b", stop="Fenced")
-    assert not free(volume("v-b"), A, bystander, attempt=attempt(candidate("a")))
-    assert free(volume("v-b"), A, bystander, attempt=attempt(candidate("a"), winner=CHOSEN))
+    assert not is_free(volume("v-b"), A, bystander, attempt=attempt(candidate("a")))
+    assert is_free(volume("v-b"), A, bystander, attempt=attempt(candidate("a"), winner=WINNER))
 
 
 @pytest.mark.parametrize(("failed", "wait"), [(1, 5), (2, 10), (3, 20), (7, 300), (10**6, 300)])
-def test_the_next_joiner_waits_longer_with_each_that_fails(failed: int, wait: int) -> None:
+def test_joiner_backoff_doubles_with_each_failure_up_to_a_limit(failed: int, wait: int) -> None:
     failures = JoinFailures(count=failed, last_at=at(0))
 
     def plans(after: float, failures: JoinFailures | None) -> bool:
@@ -184,7 +184,7 @@ def planned_on(*volumes: VolumeRecord, claims: Any, **fields: Any) -> str:
     return ctx.status.nodes[-1].volume
 
 
-def test_a_volume_that_was_never_bound_is_used_before_another_is_made_if_it_is_of_the_storage_wanted() -> None:
+def test_unbound_volume_with_matching_storage_settings_is_reused_before_a_new_one() -> None:
     unbound = claim("v-x", phase="Pending", volume_name=None)
     of = volume("v-x", (), storage=storage_digest(spec()))
     assert planned_on(of, claims={"v-x": unbound}) == "v-x"
@@ -193,7 +193,7 @@ def test_a_volume_that_was_never_bound_is_used_before_another_is_made_if_it_is_o
     assert planned_on(volume("v-x", (), storage="another"), claims={"v-x": unbound}) != "v-x"
 
 
-def test_tries_on_volumes_that_are_set_aside_do_not_leave_ever_more_of_them_behind() -> None:
+def test_set_aside_volume_is_reused_once_three_have_failed_to_start_a_node() -> None:
     aside = [volume(f"v-{n}", (), set_aside="no", unstarted=1 + n) for n in range(3)]
     claims = {of.name: claim(of.name) for of in aside}
     assert planned_on(*aside[:2], claims=claims) not in claims

@@ -1,4 +1,4 @@
-"""What has become of a joiner, and what follows."""
+"""The states of a joiner, and the operator's action in each."""
 
 from __future__ import annotations
 
@@ -51,26 +51,26 @@ from unit.domain.given import (
 )
 
 A = record("a", command=Command.START)
-LED = ServiceView(OLD, {}, "a")
+WITH_PRIMARY = ServiceView(OLD, {}, "a")
 
 
 def joiner(**fields: Any) -> NodeRecord:
     return record("j", **{"join_target": "a", **fields})
 
 
-def stopped(of: NodeRecord, *others: NodeRecord, trusted: str = "", **observed: Any) -> Draft:
+def after_joiner_check(of: NodeRecord, *others: NodeRecord, trusted: str = "", **observed: Any) -> Draft:
     ctx = context(status(A, of, *others), **observed)
-    stop_failed_joiners(ctx, ctx.status.nodes[1:2], LED, {node_id(name) for name in trusted})
+    stop_failed_joiners(ctx, ctx.status.nodes[1:2], WITH_PRIMARY, {node_id(name) for name in trusted})
     return ctx
 
 
-# Where the service has a primary
+# With a primary
 
 WITHOUT_POD = {"a": pod("a")}
 EVICTED = pod("j", phase="Failed", reason="Evicted", ccf=ContainerView())
-PULLS = {"state": PodState.PULLING, "state_since": at(0), "node_id": None}
-MISTYPED = {**PULLS, "spec_digest": pod_spec_digest(spec(image="mistyped"))}
-NOT_YET = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
+PULLING = {"state": PodState.PULLING, "state_since": at(0), "node_id": None}
+MISTYPED = {**PULLING, "spec_digest": pod_spec_digest(spec(image="mistyped"))}
+NOT_STARTED = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
 
 
 @pytest.mark.parametrize(
@@ -106,46 +106,54 @@ NOT_YET = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
         pytest.param(
             {"started_at": at(0)}, {"pods": {"j": replace(EVICTED, phase="Running")}}, None, False, id="it may go on"
         ),
-        pytest.param(MISTYPED, {"pods": NOT_YET, "after": 1}, "Replaced", False, id="the spec was corrected"),
+        pytest.param(MISTYPED, {"pods": NOT_STARTED, "after": 1}, "Replaced", False, id="the spec was corrected"),
         pytest.param(
-            MISTYPED, {"pods": NOT_YET, "after": 1, "spec": spec(image="mistyped")}, None, False, id="it was not yet"
+            MISTYPED,
+            {"pods": NOT_STARTED, "after": 1, "spec": spec(image="mistyped")},
+            None,
+            False,
+            id="it was not yet",
         ),
         pytest.param(
-            PULLS, {"pods": {"j": replace(NOT_YET["j"], deleting=True)}}, None, False, id="somebody deletes its pod"
+            PULLING,
+            {"pods": {"j": replace(NOT_STARTED["j"], deleting=True)}},
+            None,
+            False,
+            id="somebody deletes its pod",
         ),
     ],
 )
 def test_a_joiner_is_stopped_when_it_cannot_join_and_counted_when_it_failed(
     fields: dict[str, Any], observed: dict[str, Any], stop: str | None, counts: bool
 ) -> None:
-    ctx = stopped(joiner(**fields), **observed)
+    ctx = after_joiner_check(joiner(**fields), **observed)
     assert ctx.status.nodes[1].stop == stop
     assert (ctx.status.join_failures is not None) is counts
 
 
-def test_something_follows_from_every_state() -> None:
+def test_every_joiner_state_has_a_consequence() -> None:
     assert set(CONSEQUENCES) == set(JoinerState)
 
 
-def test_one_whose_target_has_ended_asks_no_other() -> None:
-    ctx = stopped(joiner(join_target="b"), record("b", ended=end()))
+def test_joiner_whose_target_terminated_is_stopped_without_counting_as_a_failure() -> None:
+    ctx = after_joiner_check(joiner(join_target="b"), record("b", ended=end()))
     assert ctx.status.nodes[1].stop == "TargetGone"
     assert ctx.status.join_failures is None
 
 
-def test_of_one_that_ended_it_is_told_how_and_the_next_waits_since_then() -> None:
-    failures = stopped(joiner(ended=end(after=7))).status.join_failures
+def test_join_failure_records_the_exit_code_and_the_termination_time() -> None:
+    failures = after_joiner_check(joiner(ended=end(after=7))).status.join_failures
     assert failures is not None
     assert (failures.count, failures.last_at) == (1, at(7))
     assert "137" in failures.message
 
 
-def test_of_a_volume_without_room_it_is_told_how_much_is_missing() -> None:
+def test_join_failure_on_a_full_volume_records_the_missing_bytes() -> None:
     said = json.dumps({"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free", "missingBytes": 4})
     full = Ended(
         evidence=TerminationEvidence.NEVER_STARTED, at=START, never_ran=NeverRan.STAGE_FAILED, exit_code=8, message=said
     )
-    failures = stopped(joiner(ended=full)).status.join_failures
+    failures = after_joiner_check(joiner(ended=full)).status.join_failures
     assert failures is not None
     assert (failures.full_volume, failures.missing_bytes) == ("v-j", 4)
     assert "9 bytes are to be received, and 5 are free" in failures.message
@@ -156,15 +164,15 @@ UNBOUND = {"v-a": claim("v-a"), "v-j": claim("v-j", phase="Pending", volume_name
 
 
 def waiting(state: PodState, **fields: Any) -> NodeRecord:
-    """A joiner whose pod is in this state since the beginning."""
+    """Return a joiner whose pod has been in this state since time 0."""
     return joiner(state=state, state_since=at(0), node_id=None, **fields)
 
 
 def left_waiting(of: NodeRecord, *, after: float, view: PodView = UNSCHEDULED, **observed: Any) -> Draft:
-    return stopped(of, pods={"a": pod("a"), "j": view}, after=after, **observed)
+    return after_joiner_check(of, pods={"a": pod("a"), "j": view}, after=after, **observed)
 
 
-def test_one_that_finds_no_place_for_its_volume_gets_another() -> None:
+def test_unschedulable_joiner_is_stopped_and_its_volume_is_set_aside() -> None:
     unplaced = waiting(PodState.UNSCHEDULED, generation=2)
     assert left_waiting(unplaced, after=599).status.nodes[1].stop is None
     ctx = left_waiting(unplaced, after=601)
@@ -175,25 +183,25 @@ def test_one_that_finds_no_place_for_its_volume_gets_another() -> None:
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=601).status.nodes[1].stop == "NotStarted"
 
 
-def test_one_that_finds_no_machine_and_has_no_volume_yet_is_made_anew_and_nothing_is_blamed() -> None:
+def test_unschedulable_joiner_with_an_unbound_pvc_is_stopped_without_counting_as_a_failure() -> None:
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=600, claims=UNBOUND).status.nodes[1].stop is None
     after = left_waiting(waiting(PodState.UNSCHEDULED), after=601, claims=UNBOUND).status
     assert (after.nodes[1].stop, after.join_failures, after.volumes[1].set_aside) == ("NotStarted", None, None)
 
 
 @pytest.mark.parametrize(("phase", "counts"), [(RolloutPhase.STARTING_NODE, True), (RolloutPhase.COMPLETE, False)])
-def test_it_counts_against_a_rollout_that_waits_for_it(phase: RolloutPhase, counts: bool) -> None:
+def test_unschedulable_joiner_counts_as_a_failure_during_a_rollout(phase: RolloutPhase, counts: bool) -> None:
     made_of = Revision(image="ccf:7")
     rollout = RolloutStatus(previous=made_of, to=made_of, total=3, phase=phase, started_at=at(0))
     of = status(A, waiting(PodState.UNSCHEDULED), rollout=rollout)
     ctx = context(of, pods={"a": pod("a"), "j": UNSCHEDULED}, claims=UNBOUND, after=601)
-    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
     assert (ctx.status.join_failures is not None, ctx.status.volumes[1].set_aside) == (counts, None)
 
 
 @pytest.mark.parametrize("state", sorted(UNTIL_IT_RUNS - {PodState.STAGING}))
 @pytest.mark.parametrize("generation", [0, 2])
-def test_one_that_never_becomes_is_let_go_in_whichever_state_it_is_stuck(state: PodState, generation: int) -> None:
+def test_joiner_stuck_before_its_start_is_stopped_at_the_deadline(state: PodState, generation: int) -> None:
     stuck = pod("j", ccf=ContainerView(), stage=ContainerView())
     assert left_waiting(waiting(state, generation=generation), view=stuck, after=600).status.nodes[1].stop is None
     ctx = left_waiting(waiting(state, generation=generation), view=stuck, after=601)
@@ -204,23 +212,23 @@ def test_one_that_never_becomes_is_let_go_in_whichever_state_it_is_stuck(state: 
     assert (used.set_aside is not None) == (state is PodState.ATTACHING), "it may not be the volume's fault"
     again = status(A, waiting(state), volumes=[volume("v-a"), volume("v-j", unstarted=1)])
     ctx = context(again, pods={"a": pod("a"), "j": stuck}, after=601)
-    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
     assert ctx.status.volumes[1].set_aside is not None, "the second time it may be"
 
 
-def test_one_whose_process_has_been_seen_is_waited_for_in_whatever_state_its_pod_is() -> None:
+def test_start_deadline_does_not_apply_to_a_joiner_that_has_run() -> None:
     ran = joiner(state=PodState.STAGED, state_since=at(0))
     assert left_waiting(ran, view=pod("j", ccf=ContainerView()), after=10**6).status.nodes[1].stop is None
 
 
-def test_a_corrected_spec_ends_the_wait_for_the_next_try_and_the_count_of_those_before() -> None:
+def test_corrected_spec_resets_the_join_backoff_and_the_failure_count() -> None:
     failures = JoinFailures(count=9, last_at=at(0), spec_digest=pod_spec_digest(spec(image="mistyped")))
     of = status(A, joiner(ended=end(after=1), spec_digest=pod_spec_digest(spec())), join_failures=failures)
     corrected, as_before = (context(of, after=1, spec=spec(image=image)) for image in ("ccf:7", "mistyped"))
     assert may_plan_joiner(corrected, corrected.spec)
     assert not may_plan_joiner(as_before, as_before.spec)
     ctx = context(of, after=1)
-    stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
     assert ctx.status.join_failures is not None
     assert ctx.status.join_failures.count == 1
 
@@ -234,7 +242,7 @@ def test_a_corrected_spec_ends_the_wait_for_the_next_try_and_the_count_of_those_
         ("v-x", {"m1"}, True),
     ],
 )
-def test_one_without_a_machine_is_not_waited_for_where_there_is_another_place(
+def test_unschedulable_joiner_is_stopped_early_if_another_host_or_volume_is_free(
     another: str | None, machines: set[str], elsewhere: bool
 ) -> None:
     unplaced = replace(UNSCHEDULED, unschedulable="no room")
@@ -246,7 +254,7 @@ def test_one_without_a_machine_is_not_waited_for_where_there_is_another_place(
         ctx = context(
             of, pods={"a": pod("a"), "j": replace(unplaced, **fields)}, machines=observed_machines, after=after
         )
-        stop_failed_joiners(ctx, ctx.status.nodes[1:], LED, set())
+        stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
         return ctx.status.nodes[1].stop
 
     assert stop_of(29) is None
@@ -254,15 +262,15 @@ def test_one_without_a_machine_is_not_waited_for_where_there_is_another_place(
     assert stop_of(601) == "NotStarted"
 
 
-# Where nobody leads
+# Without a primary
 
-WAITS = ContainerView(waiting_reason="ImagePullBackOff")
-STUCK = {n: pod(n, stage=WAITS, ccf=ContainerView(), phase="Pending", ready=False, machine="m2") for n in "jk"}
-RUNS_UNHEARD = replace(STUCK["j"], ccf=ContainerView(started_at=at(30)))
+PULL_BACKOFF = ContainerView(waiting_reason="ImagePullBackOff")
+STUCK = {n: pod(n, stage=PULL_BACKOFF, ccf=ContainerView(), phase="Pending", ready=False, machine="m2") for n in "jk"}
+HAS_START_TIME = replace(STUCK["j"], ccf=ContainerView(started_at=at(30)))
 
 
 def network(**joiner: Any) -> NetworkStatus:
-    """A service of one node, which has ended, and a joiner that pulls its image since second 0."""
+    """Return a one-node service whose node has terminated. Two joiners have been pulling images since time 0."""
     known = {
         "command": Command.JOIN,
         "node_id": None,
@@ -293,7 +301,7 @@ def observed_fields(**fields: Any) -> dict[str, Any]:
         pytest.param({"spec_digest": "another", "command": Command.START}, 60, None, id="no joiner"),
     ],
 )
-def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
+def test_joiner_that_cannot_start_is_stopped_even_without_a_primary(
     joiner: dict[str, Any], after: float, stop: str | None
 ) -> None:
     ctx = context(network(**joiner), after=after, **observed_fields())
@@ -306,28 +314,28 @@ def test_a_joiner_that_has_not_started_is_let_go_where_nobody_leads(
     [
         pytest.param({"machines": {"m2": machine("m2", ready=False)}}, id="its kubelet is not heard"),
         pytest.param({"pods": {"j": pod("j", machine="m2")}}, id="its kubelet says that it runs"),
-        pytest.param({"pods": {"j": RUNS_UNHEARD}}, id="its kubelet has said when it started"),
+        pytest.param({"pods": {"j": HAS_START_TIME}}, id="its kubelet has said when it started"),
         pytest.param({"pods": {}}, id="its pod is gone"),
         pytest.param(
             {"pods": {"j": pod("j", machine="m2", deleting=True)}}, id="it runs, and somebody deletes its pod"
         ),
     ],
 )
-def test_one_that_may_have_started_is_left_alone(fields: dict[str, Any]) -> None:
+def test_joiner_that_may_have_started_is_not_stopped_without_a_primary(fields: dict[str, Any]) -> None:
     ctx = context(network(spec_digest="another"), after=3600, **observed_fields(**fields))
     stop_failed_joiners(ctx, service_joiners(ctx.status), view(ctx), set())
     assert ctx.status.nodes[1].stop is None
     assert judge_joiner(ctx, ctx.status.nodes[1], view(ctx), set())[0] is JoinerState.RUNNING
 
 
-def test_one_whose_pod_somebody_deletes_is_let_go_at_once() -> None:
+def test_unstarted_joiner_is_stopped_immediately_when_its_pod_is_deleted() -> None:
     going = replace(STUCK["j"], deleting=True)
     ctx = context(network(), after=60, **observed_fields(pods={"a": pod("a", ccf=ended_container()), "j": going}))
     stop_failed_joiners(ctx, service_joiners(ctx.status), view(ctx), set())
     assert ctx.status.nodes[1].stop == "NotStarted"
 
 
-def test_while_it_is_waited_for_nobody_is_told_to_give_machines_up(wording) -> None:
+def test_suspected_loss_with_unstarted_joiners_suggests_pod_deletion_instead_of_a_taint(wording) -> None:
     first = decide(observation(network(), **observed_fields()))
     plan = decide(observation(first.status, after=60, **observed_fields()))
     assert plan.status.quorum.verdict is Verdict.SUSPECTED
@@ -337,30 +345,30 @@ def test_while_it_is_waited_for_nobody_is_told_to_give_machines_up(wording) -> N
     assert "kubectl taint" not in plan.status.next_step
 
 
-# Where the members have trusted it
+# Trusted joiners
 
 B, GONE = record("b"), record("c", ended=end())
 ROWS = {"a": "Trusted", "b": "Trusted", "j": "Trusted"}
 
 
-def asking_c(**fields: Any) -> NodeRecord:
+def joiner_through_c(**fields: Any) -> NodeRecord:
     return joiner(**{"join_target": "c", **fields})
 
 
-def heard(**fields: Any) -> dict[str, NodeAnswers]:
-    """The members have removed `c` and trusted `j`, which joined through it and waits still."""
+def node_answers(**fields: Any) -> dict[str, NodeAnswers]:
+    """Return the answers after the members removed `c` and trusted `j`, which still waits to join through `c`."""
     return {**quorum("a", "b", members="abj", **{"rows": ROWS, **fields}), "j": pending("j")}
 
 
-def after_pass(
+def context_with(
     *nodes: NodeRecord, said: Mapping[str, NodeAnswers] | None = None, known: Configuration | None = None, after: float
 ) -> Draft:
     of = status(A, B, *nodes, configuration=known or configuration("a", "b", "j"))
-    return context(of, answers=heard() if said is None else said, after=after)
+    return context(of, answers=node_answers() if said is None else said, after=after)
 
 
-def orphaned(*nodes: NodeRecord, after: float = 31, **observed: Any) -> bool:
-    ctx = after_pass(*nodes, after=after, **observed)
+def is_orphaned(*nodes: NodeRecord, after: float = 31, **observed: Any) -> bool:
+    ctx = context_with(*nodes, after=after, **observed)
     of = view(ctx)
     trusted = frozenset[str]().union(*(config.nodes for config in of.configs))
     states = [judge_joiner(ctx, r, of, trusted)[0] for r in service_joiners(ctx.status)]
@@ -368,70 +376,70 @@ def orphaned(*nodes: NodeRecord, after: float = 31, **observed: Any) -> bool:
 
 
 @pytest.mark.parametrize("target", [[GONE], []], ids=["ended", "forgotten"])
-def test_one_that_is_trusted_and_asks_a_node_that_has_ended_never_hears_of_it(target: list[NodeRecord]) -> None:
-    assert orphaned(asking_c(), *target)
+def test_trusted_pending_joiner_is_orphaned_when_its_target_has_terminated(target: list[NodeRecord]) -> None:
+    assert is_orphaned(joiner_through_c(), *target)
 
 
 @pytest.mark.parametrize("after", [0, 30])
-def test_an_answer_may_have_been_on_its_way(after: float) -> None:
-    assert not orphaned(asking_c(), GONE, after=after)
+def test_joiner_is_not_orphaned_while_a_join_response_may_be_in_flight(after: float) -> None:
+    assert not is_orphaned(joiner_through_c(), GONE, after=after)
 
 
-def test_so_may_one_to_what_was_decided_or_ended_just_now() -> None:
-    assert not orphaned(asking_c(), record("c", ended=end(after=5)))
+def test_joiner_is_not_orphaned_just_after_a_termination_or_reconfiguration() -> None:
+    assert not is_orphaned(joiner_through_c(), record("c", ended=end(after=5)))
     known = configuration("a", "b", "j")
-    assert not orphaned(asking_c(), GONE, known=known.model_copy(update={"seen_at": end(after=5).at}))
+    assert not is_orphaned(joiner_through_c(), GONE, known=known.model_copy(update={"seen_at": end(after=5).at}))
 
 
 @pytest.mark.parametrize(
     "nodes",
     [
-        [asking_c(), record("c")],
-        [asking_c(join_target=None), GONE],
-        [asking_c(join_target="a"), GONE],
-        [asking_c(command=Command.START), GONE],
-        [asking_c(attempt=1), GONE],
+        [joiner_through_c(), record("c")],
+        [joiner_through_c(join_target=None), GONE],
+        [joiner_through_c(join_target="a"), GONE],
+        [joiner_through_c(command=Command.START), GONE],
+        [joiner_through_c(attempt=1), GONE],
     ],
     ids=["its target may be there", "unknown", "it asks another", "it asks nobody", "of an attempt"],
 )
-def test_whoever_may_hear_of_it_is_left_alone(nodes: list[NodeRecord]) -> None:
-    assert not orphaned(*nodes)
+def test_only_a_service_joiner_whose_target_is_known_to_be_gone_is_orphaned(nodes: list[NodeRecord]) -> None:
+    assert not is_orphaned(*nodes)
 
 
-TWO = [config(*"abc"), config(*"abj", seqno=20)]
+JOINT_CONFIGS = [config(*"abc"), config(*"abj", seqno=20)]
 
 
 @pytest.mark.parametrize(
     "said",
     [
-        {**heard(), "j": NodeAnswers(problem="timed out")},
-        {**heard(), "j": answers("j", configs=None)},
+        {**node_answers(), "j": NodeAnswers(problem="timed out")},
+        {**node_answers(), "j": answers("j", configs=None)},
         {**quorum("a", "b", members="abc"), "j": pending("j")},
-        {**{n: answers(n, configs=TWO, primary="a", acks={"a": 20}) for n in "abc"}, "j": pending("j")},
-        {"a": heard()["a"], "j": pending("j")},
+        {**{n: answers(n, configs=JOINT_CONFIGS, primary="a", acks={"a": 20}) for n in "abc"}, "j": pending("j")},
+        {"a": node_answers()["a"], "j": pending("j")},
     ],
     ids=["silent", "it was told", "not trusted", "not in force yet", "no majority agrees on the primary"],
 )
-def test_so_is_who_does_not_say_or_is_not_counted_in_for_sure(said: dict[str, NodeAnswers]) -> None:
-    assert not orphaned(asking_c(), GONE, said=said)
+def test_joiner_is_not_orphaned_unless_it_is_confirmed_both_pending_and_trusted(said: dict[str, NodeAnswers]) -> None:
+    assert not is_orphaned(joiner_through_c(), GONE, said=said)
 
 
-def test_a_configuration_that_may_be_followed_by_another_is_waited_for() -> None:
-    assert not orphaned(asking_c(), GONE, known=configuration("a", "b", "j", pending=["abcj"]))
+def test_joiner_is_not_orphaned_while_a_configuration_is_pending() -> None:
+    assert not is_orphaned(joiner_through_c(), GONE, known=configuration("a", "b", "j", pending=["abcj"]))
 
 
-def test_one_that_has_ended_is_theirs_to_remove_as_long_as_somebody_leads() -> None:
+def test_terminated_trusted_joiner_is_left_for_the_members_to_remove() -> None:
     of = status(A, B, joiner(ended=end()), configuration=configuration("a", "b", "j"))
     plan = decide(observation(of, answers=quorum("a", "b", members="abj")))
     assert [record.stop for record in plan.status.nodes[:3]] == [None, None, None]
 
 
-def test_it_is_stopped_then_and_replaced_and_removed_once_it_has_ended() -> None:
-    ctx = after_pass(asking_c(), GONE, after=31)
+def test_orphaned_joiner_is_stopped_then_replaced_and_removed_after_it_terminates() -> None:
+    ctx = context_with(joiner_through_c(), GONE, after=31)
     ensure_nodes(ctx, view(ctx))
     assert {r.name: r.stop for r in ctx.status.nodes if r.ended is None} == {"a": None, "b": None, "j": "TargetGone"}
-    asked_c = asking_c(stop="TargetGone", ended=end(after=32))
-    later = after_pass(asked_c, GONE, said={n: s for n, s in heard().items() if n != "j"}, after=33)
+    asked_c = joiner_through_c(stop="TargetGone", ended=end(after=32))
+    later = context_with(asked_c, GONE, said={n: s for n, s in node_answers().items() if n != "j"}, after=33)
     asked = ensure_nodes(later, view(later))
     assert asked.ended == (node_id("j"),)
     assert [r.command for r in later.status.nodes if r.name.startswith("bank-")] == [Command.JOIN]

@@ -1,4 +1,4 @@
-"""What the primary knows of the nodes of its service."""
+"""Node states that are derived from the primary's view of the service."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def joiner(**fields: Any) -> NodeRecord:
     return record("j", **{"started_at": at(0), "join_target": "a", "join_address": f"{HOST}:8080", **fields})
 
 
-# Who serves clients, and who has joined
+# Serving and joined nodes
 
 
 def serving(said: dict[str, NodeAnswers], verdict: Verdict = Verdict.HEALTHY, **fields: Any) -> set[str]:
@@ -54,14 +54,14 @@ def serving(said: dict[str, NodeAnswers], verdict: Verdict = Verdict.HEALTHY, **
     return {r.name for r in ctx.status.nodes if r.serving}
 
 
-def test_serving_is_who_follows_the_primary_of_an_open_service() -> None:
+def test_nodes_that_follow_the_primary_of_an_open_service_are_serving() -> None:
     assert serving(quorum("a", "b", "c")) == {"a", "b", "c"}
     assert serving(quorum("a", "b", members="abc"), serving=True) == {"a", "b"}
     assert serving(quorum("a", "b", "c", ready_app=False)) == set()
     assert serving(quorum("a", "b", "c", status="Opening", ready_app=True)) == set()
 
 
-def test_a_node_that_is_not_trusted_or_follows_another_serves_nobody() -> None:
+def test_untrusted_node_or_node_that_does_not_follow_the_primary_is_not_serving() -> None:
     said = quorum("a", "b")
     said["c"] = answers("c", configs=[config("a", "b")], primary="a")
     assert serving(said) == {"a", "b"}
@@ -70,7 +70,7 @@ def test_a_node_that_is_not_trusted_or_follows_another_serves_nobody() -> None:
     assert serving(said) == {"a", "b"}
 
 
-def test_a_doubt_takes_nobody_from_traffic_that_may_be_the_operators_own() -> None:
+def test_unreachable_nodes_keep_their_traffic_while_the_operator_sees_no_primary() -> None:
     assert serving({}, Verdict.HEALTHY, serving=True) == {"a", "b", "c"}
     assert serving({}, Verdict.SUSPECTED, serving=True) == {"a", "b", "c"}
     alone = {"a": answers("a", configs=[config(*"abc")])}
@@ -78,19 +78,19 @@ def test_a_doubt_takes_nobody_from_traffic_that_may_be_the_operators_own() -> No
 
 
 @pytest.mark.parametrize("heard", [NodeAnswers(), replace(answers("c"), ready_app=None)], ids=["nothing", "a part"])
-def test_who_has_not_had_its_time_to_answer_stays_as_it_was(heard: NodeAnswers) -> None:
-    """As after each start of an operator: clients are not to notice."""
+def test_serving_state_is_unchanged_while_a_response_is_awaited(heard: NodeAnswers) -> None:
+    """This happens whenever the operator starts, and must not affect clients."""
     led = quorum("a", "b", members="abc")
     assert serving({**led, "c": replace(heard, awaited=True)}, serving=True) == {"a", "b", "c"}
     assert serving({**led, "c": replace(heard, awaited=True)}) == {"a", "b"}
     assert serving({**led, "c": heard}, serving=True) == {"a", "b"}
 
 
-def test_a_proven_loss_takes_all() -> None:
+def test_proven_quorum_loss_removes_all_nodes_from_traffic() -> None:
     assert serving({}, Verdict.LOST, serving=True) == set()
 
 
-def test_a_joiner_that_joins_clears_the_count() -> None:
+def test_successful_join_clears_the_join_failures() -> None:
     ctx = context(status(ABC[0], joiner(), join_failures=JoinFailures(count=5, last_at=at(0))))
     leader = quorum("a", "j")["a"]
     update_joined(ctx, ctx.status.nodes[1], leader)
@@ -98,7 +98,7 @@ def test_a_joiner_that_joins_clears_the_count() -> None:
     assert ctx.status.join_failures is None
 
 
-def test_caught_up_is_what_the_primary_has_heard_from_it() -> None:
+def test_joiner_has_caught_up_once_it_acknowledges_the_commit_of_the_primary() -> None:
     def caught_up(acks: dict[str, int], commit: str | None = "2.20") -> bool:
         leader = answers("a", configs=[config("a", "j")], primary="a", acks=acks, commit=commit)
         return has_caught_up(joiner(), leader)
@@ -109,63 +109,66 @@ def test_caught_up_is_what_the_primary_has_heard_from_it() -> None:
     assert not caught_up({"j": 20}, commit=None)
 
 
-# Who says that it has joined, in vain
+# Joins that were rolled back
 
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted"}
 
 
-def led(**fields: Any) -> dict[str, NodeAnswers]:
-    """`a` leads with `b`, elected in view 4, where it has committed; `c`, which led before, has trusted `j` in vain."""
+def after_election(**fields: Any) -> dict[str, NodeAnswers]:
+    """Return answers in which `a` is the primary, with the backup `b`, and has committed in view 4.
+
+    The previous primary `c` trusted `j`, but that transaction was rolled back.
+    """
     said = quorum("a", "b", members="abc", **{"view": 4, "commit": "4.22", "rows": ROWS, **fields})
     rolled_back = [config(*"abc"), config(*"abcj", seqno=21)]
     return {**said, "j": answers("j", configs=rolled_back, commit="2.20")}
 
 
-def kept(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: float = 0) -> NodeRecord:
+def updated_joiner(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: float = 0) -> NodeRecord:
     ctx = context(status(*ABC, of or joiner()), answers=said, after=after)
     for one in ctx.status.nodes[3:]:
         update_unknown_joiner(ctx, view(ctx), one)
     return ctx.status.nodes[3]
 
 
-def test_one_that_says_it_has_joined_and_whom_the_primary_does_not_know_is_rolled_back(wording) -> None:
-    found = kept(led(), after=7)
+def test_joined_node_that_the_primary_does_not_know_is_marked_as_rolled_back(wording) -> None:
+    found = updated_joiner(after_election(), after=7)
     assert found.rolled_back_since == at(7)
     assert found.note is not None
     assert found.note == wording
 
 
-def test_since_when_is_kept_from_pass_to_pass() -> None:
-    assert kept(led(), joiner(rolled_back_since=at(7)), after=20).rolled_back_since == at(7)
+def test_rollback_timestamp_is_kept_across_reconciles() -> None:
+    assert updated_joiner(after_election(), joiner(rolled_back_since=at(7)), after=20).rolled_back_since == at(7)
 
 
-def test_it_has_not_joined_whatever_was_seen_before() -> None:
-    assert kept(led(), joiner(joined_at=at(1))).joined_at is None
+def test_rollback_clears_the_join_time() -> None:
+    assert updated_joiner(after_election(), joiner(joined_at=at(1))).joined_at is None
 
 
-def test_one_that_received_the_keys_and_nothing_else_is_rolled_back_too() -> None:
+def test_joiner_that_received_only_the_keys_is_marked_as_rolled_back() -> None:
     empty = answers("j", configs=None, state="PartOfPublicNetwork")
-    assert kept({**led(), "j": empty}).rolled_back_since is not None
+    assert updated_joiner({**after_election(), "j": empty}).rolled_back_since is not None
 
 
-JOINED = led()["j"]
+JOINED = after_election()["j"]
 
 
 @pytest.mark.parametrize(
     "said",
     [
-        {**led(), "j": pending("j")},
-        {**led(), "j": NodeAnswers(problem="timed out")},
-        {**led(), "j": NodeAnswers(impostor=True)},
-        {name: told for name, told in led().items() if name != "j"},
-        led(rows={**ROWS, "j": "Pending"}),
-        led(rows={**ROWS, "j": "Trusted"}),
-        led(rows={**ROWS, "j": "Retired"}),
-        led(rows={}),
+        {**after_election(), "j": pending("j")},
+        {**after_election(), "j": NodeAnswers(problem="timed out")},
+        {**after_election(), "j": NodeAnswers(impostor=True)},
+        {name: told for name, told in after_election().items() if name != "j"},
+        after_election(rows={**ROWS, "j": "Pending"}),
+        after_election(rows={**ROWS, "j": "Trusted"}),
+        after_election(rows={**ROWS, "j": "Retired"}),
+        after_election(rows={}),
         {**quorum("a", "b", "j", members="abcj", view=4, commit="4.22", rows=ROWS), "j": JOINED},
-        led(commit="2.20"),
-        led(commit=None),
-        {**led(), "b": answers("b", configs=[config(*"abc")], primary="c")},
+        after_election(commit="2.20"),
+        after_election(commit=None),
+        {**after_election(), "b": answers("b", configs=[config(*"abc")], primary="c")},
         {"j": JOINED},
     ],
     ids=[
@@ -184,22 +187,22 @@ JOINED = led()["j"]
         "nobody else says anything",
     ],
 )
-def test_nothing_else_is_and_it_is_forgotten_that_it_looked_so(said: dict[str, NodeAnswers]) -> None:
-    found = kept(said, joiner(rolled_back_since=at(0)), after=100)
+def test_rollback_mark_is_cleared_unless_the_primary_confirms_the_rollback(said: dict[str, NodeAnswers]) -> None:
+    found = updated_joiner(said, joiner(rolled_back_since=at(0)), after=100)
     assert found.rolled_back_since is None
     assert found.note is None
 
 
 @pytest.mark.parametrize(("seconds", "for_good"), [(0, False), (30, False), (30.1, True)])
-def test_it_is_so_for_good_after_more_than_any_election_takes(seconds: float, for_good: bool) -> None:
+def test_rollback_is_final_after_thirty_seconds(seconds: float, for_good: bool) -> None:
     ctx = context(status(*ABC, joiner()), after=100 + seconds)
     assert not is_rolled_back(joiner(), ctx.now)
     assert is_rolled_back(joiner(rolled_back_since=at(100)), ctx.now) is for_good
 
 
-# Who has not asked
+# Joiners that have not registered
 
-ASKS, TOLD = STARTS_WITHIN.total_seconds(), REPORTED_AFTER.total_seconds()
+STARTUP_TIME, REPORT_DELAY = STARTS_WITHIN.total_seconds(), REPORTED_AFTER.total_seconds()
 
 
 def rows(*names: str, **fields: Any) -> dict[str, NodeAnswers]:
@@ -207,26 +210,28 @@ def rows(*names: str, **fields: Any) -> dict[str, NodeAnswers]:
     return {**quorum("a", rows=known, **fields), "j": pending("j")}
 
 
-def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **observed: Any) -> Draft:
+def reconcile(of: NetworkStatus, said: dict[str, NodeAnswers], after: float, **observed: Any) -> Draft:
     ctx = context(of, after=after, answers=said, **observed)
     update_unknown_joiner(ctx, view(ctx), next(r for r in ctx.status.nodes if r.name == "j"))
     return ctx
 
 
-def of_it(ctx: Draft) -> NodeRecord:
+def joiner_of(ctx: Draft) -> NodeRecord:
     return ctx.status.nodes[1]
 
 
-def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute(wording) -> None:
+def test_joiner_missing_from_the_node_table_is_reported_after_thirty_seconds(wording) -> None:
     of = status(record("a"), joiner())
-    assert of_it(after_pass(of, rows(), ASKS - 1)).unregistered_since is None, "nothing is written while it starts"
-    first = after_pass(of, rows(), ASKS)
-    assert not is_unregistered(of_it(first), first.now)
-    later = after_pass(first.status, rows(), ASKS + TOLD)
-    assert is_unregistered(of_it(later), later.now)
-    assert f"{HOST}:8080" in of_it(later).note
-    assert of_it(later).note == wording
-    assert of_it(after_pass(later.status, rows("j"), ASKS + TOLD + 1)).unregistered_since is None
+    assert joiner_of(reconcile(of, rows(), STARTUP_TIME - 1)).unregistered_since is None, (
+        "nothing is written while it starts"
+    )
+    first = reconcile(of, rows(), STARTUP_TIME)
+    assert not is_unregistered(joiner_of(first), first.now)
+    later = reconcile(first.status, rows(), STARTUP_TIME + REPORT_DELAY)
+    assert is_unregistered(joiner_of(later), later.now)
+    assert f"{HOST}:8080" in joiner_of(later).note
+    assert joiner_of(later).note == wording
+    assert joiner_of(reconcile(later.status, rows("j"), STARTUP_TIME + REPORT_DELAY + 1)).unregistered_since is None
 
 
 @pytest.mark.parametrize(
@@ -242,18 +247,20 @@ def test_a_joiner_that_nobody_has_heard_of_is_told_after_half_a_minute(wording) 
     ],
     ids=["silent", "no primary", "it has a row", "the primary tells no rows", "joined", "to end", "not started"],
 )
-def test_what_else_is_no_such_joiner(said: dict[str, NodeAnswers], fields: dict[str, Any]) -> None:
-    assert of_it(after_pass(status(record("a"), joiner(**fields)), said, 100)).unregistered_since is None
+def test_joiner_is_unregistered_only_if_it_is_pending_and_missing_from_the_node_table(
+    said: dict[str, NodeAnswers], fields: dict[str, Any]
+) -> None:
+    assert joiner_of(reconcile(status(record("a"), joiner(**fields)), said, 100)).unregistered_since is None
 
 
 @pytest.mark.parametrize("resolution", [*Resolution, None])
-def test_the_note_depends_on_the_answer_of_the_resolver(resolution: Resolution | None, wording) -> None:
+def test_note_on_an_unregistered_joiner_depends_on_the_dns_result(resolution: Resolution | None, wording) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {})
     ctx = context(status(record("a"), joiner(unregistered_since=at(0))), names=names)
-    assert describe_unregistered(ctx.observation, of_it(ctx)) == wording
+    assert describe_unregistered(ctx.observation, joiner_of(ctx)) == wording
 
 
-def test_only_names_of_such_joiners_are_to_be_resolved() -> None:
+def test_only_join_targets_of_unregistered_joiners_are_resolved() -> None:
     assert names_to_resolve([record("a"), joiner()]) == frozenset()
     assert names_to_resolve([joiner(unregistered_since=at(0))]) == {HOST}
     assert names_to_resolve([joiner(unregistered_since=at(0), join_address=None)]) == frozenset()

@@ -47,7 +47,7 @@ LEADER = record("a")
 SMALL = spec(snapshots={"txCount": 100})
 
 
-def led(last_signed: int, startup: int = 0) -> dict[str, NodeAnswers]:
+def primary_answers(last_signed: int, startup: int = 0) -> dict[str, NodeAnswers]:
     return {"a": started_from(startup, answers("a", primary="a", last_signed=last_signed))}
 
 
@@ -56,58 +56,64 @@ def started_from(seqno: int, said: NodeAnswers) -> NodeAnswers:
     return replace(said, state=replace(said.state, startup_seqno=seqno))
 
 
-def planned(last_signed: int, startup: int = 0, lineage: tuple[int, ...] = (0,), **fields: Any) -> LedgerHistory | None:
+def planned_history(
+    last_signed: int, startup: int = 0, lineage: tuple[int, ...] = (0,), **fields: Any
+) -> LedgerHistory | None:
     of = fields.pop("of", status(LEADER))
-    ctx = context(of, answers=led(last_signed, startup), **{"spec": SMALL, **fields})
+    ctx = context(of, answers=primary_answers(last_signed, startup), **{"spec": SMALL, **fields})
     return history_for_joiner(ctx, volume("v-b", lineage), LEADER, ctx.spec)
 
 
-def test_a_short_ledger_is_copied() -> None:
-    assert planned(99) is None
-    assert planned(100) == LedgerHistory(least_snapshot=100, lineage=[0], service=OLD, joins=OLD)
+def test_joiner_copies_a_short_ledger_without_a_snapshot() -> None:
+    assert planned_history(99) is None
+    assert planned_history(100) == LedgerHistory(least_snapshot=100, lineage=[0], service=OLD, joins=OLD)
 
 
-def test_whoever_joins_one_that_has_started_from_a_snapshot_must_start_there_or_later() -> None:
-    found = planned(50, startup=40)
+def test_joiner_requires_a_snapshot_at_least_as_recent_as_the_startup_snapshot_of_its_target() -> None:
+    found = planned_history(50, startup=40)
     assert found is not None
     assert (found.least_snapshot, found.required) == (40, True)
 
 
 @pytest.mark.parametrize(("image", "least"), [("6.0.28", None), ("7.0.22", 1)])
-def test_nodes_of_the_next_major_version_copy_no_ledger_of_the_one_before(image: str, least: int | None) -> None:
-    # However short it is: they would divide it into other files than their peers.
+def test_joiner_of_the_next_major_version_requires_a_snapshot(image: str, least: int | None) -> None:
+    # Even with a short ledger: the joiner would split it into different files than its peers.
     written = LedgerVersions(oldest="6.0.28", newest="6.0.28", running="6.0.28", running_since=0)
-    found = planned(50, of=status(LEADER, service=service(versions=written)), spec=spec(ccfVersion=image))
+    found = planned_history(50, of=status(LEADER, service=service(versions=written)), spec=spec(ccfVersion=image))
     assert (found.least_snapshot if found is not None and found.required else None) == least
 
 
-def test_a_volume_that_one_pod_alone_can_mount_gives_nothing() -> None:
+def test_no_history_transfer_is_planned_with_read_write_once_pod() -> None:
     alone = spec(snapshots={"txCount": 100}, storage={"accessMode": "ReadWriteOncePod"})
-    assert planned(1000, spec=alone) is None
+    assert planned_history(1000, spec=alone) is None
 
 
-def test_one_that_must_start_from_a_snapshot_is_planned_so_whatever_volumes_can_give() -> None:
+def test_required_snapshot_is_planned_even_with_read_write_once_pod() -> None:
     alone = spec(snapshots={"txCount": 100}, storage={"accessMode": "ReadWriteOncePod"})
-    found = planned(1000, startup=400, spec=alone)
+    found = planned_history(1000, startup=400, spec=alone)
     assert found is not None
     assert (found.least_snapshot, found.required) == (400, True)
 
 
-READ = LedgerCheck(at=START, generation=0, newest_snapshot=300)
-NOT_READ = LedgerCheck(at=START, generation=0, newest_snapshot=300, problem="its pod did not start")
+SCRUBBED = LedgerCheck(at=START, generation=0, newest_snapshot=300)
+SCRUB_FAILED = LedgerCheck(at=START, generation=0, newest_snapshot=300, problem="its pod did not start")
 
 
 @pytest.mark.parametrize(
     ("mode", "checks", "least"),
     [
-        pytest.param("ReadWriteOnce", [READ, READ, READ], 100, id="every volume can be read beside its node"),
+        pytest.param(
+            "ReadWriteOnce", [SCRUBBED, SCRUBBED, SCRUBBED], 100, id="every volume can be read beside its node"
+        ),
         pytest.param("ReadWriteOnce", [None, None, None], 100, id="nobody has tried"),
-        pytest.param("ReadWriteOnce", [READ, NOT_READ, READ], None, id="one cannot, and its node may lead"),
+        pytest.param("ReadWriteOnce", [SCRUBBED, SCRUB_FAILED, SCRUBBED], None, id="one cannot, and its node may lead"),
         pytest.param("ReadWriteOncePod", [None, None, None], None, id="no second pod can mount them"),
-        pytest.param("ReadWriteOncePod", [READ, READ, READ], None, id="what they have now helps no new volume"),
+        pytest.param(
+            "ReadWriteOncePod", [SCRUBBED, SCRUBBED, SCRUBBED], None, id="what they have now helps no new volume"
+        ),
     ],
 )
-def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one(
+def test_candidates_use_snapshots_only_if_every_joiner_can_be_sent_one(
     mode: str, checks: list[LedgerCheck | None], least: int | None
 ) -> None:
     wanted = spec(snapshots={"txCount": 100}, storage={"accessMode": mode})
@@ -122,25 +128,25 @@ def test_candidates_start_from_snapshots_only_where_every_joiner_can_be_sent_one
         pytest.param(LARGE_LEDGER, 1000, 100, id="no more is asked than of small ones"),
     ],
 )
-def test_a_snapshot_that_spares_half_of_a_large_ledger_is_used(size: int, committed: int, least: int) -> None:
-    """It was measured beside a node that is gone, as in a recovery."""
+def test_snapshot_that_skips_half_of_a_large_ledger_is_used(size: int, committed: int, least: int) -> None:
+    """The ledger was measured on the volume of a node that no longer exists, as in a recovery."""
     measured = volume("v-c", check=LedgerCheck(at=START, generation=0, ledger_bytes=size, free_bytes=size))
     mark = HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
     of = status(LEADER, volumes=[measured], high_water_mark=mark, attempt=attempt(winner=chosen_node("a")))
-    joiner = planned(committed, of=of)
+    joiner = planned_history(committed, of=of)
     assert (joiner.least_snapshot if joiner is not None else None) == (least if least <= committed else None)
     assert least_snapshot_of_candidates(of, SMALL, [measured.check]) == least
 
 
 @pytest.mark.parametrize(("created", "until"), [("4.21", "2.20"), ("2.1", None), (None, None)])
-def test_the_ledger_of_another_service_is_named_and_not_vouched_for(created: str | None, until: str | None) -> None:
-    ctx = context(status(LEADER, service=service(create_tx_id=created)), answers=led(200), spec=SMALL)
+def test_ledger_of_another_service_is_listed_but_not_trusted(created: str | None, until: str | None) -> None:
+    ctx = context(status(LEADER, service=service(create_tx_id=created)), answers=primary_answers(200), spec=SMALL)
     found = history_for_joiner(ctx, volume("v-b", (3,), service=NEW), LEADER, ctx.spec)
     assert found == LedgerHistory(least_snapshot=100, lineage=[3], service=None, until=until, joins=OLD)
 
 
-def test_what_the_open_service_has_committed_counts_beyond_its_recovery() -> None:
-    found = planned(200, of=status(LEADER, service=service(create_tx_id="4.21")))
+def test_ledger_of_the_current_service_is_reused_beyond_the_recovery_point() -> None:
+    found = planned_history(200, of=status(LEADER, service=service(create_tx_id="4.21")))
     assert found == LedgerHistory(least_snapshot=100, lineage=[0], service=OLD, joins=OLD)
 
 
@@ -153,10 +159,8 @@ def test_what_the_open_service_has_committed_counts_beyond_its_recovery() -> Non
         pytest.param(1, "rot", [2, 3], id="a damaged ledger has been replaced"),
     ],
 )
-def test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over(
-    generation: int, damage: str | None, lineage: list[int]
-) -> None:
-    ctx = context(status(LEADER), answers=led(200), spec=SMALL)
+def test_ledger_known_to_be_damaged_is_not_reused(generation: int, damage: str | None, lineage: list[int]) -> None:
+    ctx = context(status(LEADER), answers=primary_answers(200), spec=SMALL)
     used = volume("v-b", (2, 3), check=LedgerCheck(at=START, generation=generation, damage=damage))
     found = history_for_joiner(ctx, used, LEADER, ctx.spec)
     assert found is not None
@@ -164,34 +168,34 @@ def test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over(
 
 
 @pytest.mark.parametrize(("compared_at", "whose"), [(START, OLD), (None, None)])
-def test_a_ledger_whose_comparison_has_not_ended_is_taken_over_only_as_far_as_proven(
+def test_ledger_with_an_unfinished_comparison_is_reused_only_as_far_as_verified(
     compared_at: object, whose: str | None
 ) -> None:
     uncompared = survey("2.20").model_copy(update={"uncompared_bytes": 1000})
     loser = candidate("b", survey=uncompared, compared_at=compared_at)
-    ctx = context(status(LEADER, attempt=attempt(loser)), answers=led(200), spec=SMALL)
+    ctx = context(status(LEADER, attempt=attempt(loser)), answers=primary_answers(200), spec=SMALL)
     found = history_for_joiner(ctx, volume("v-b", (2, 3)), LEADER, ctx.spec)
     assert found is not None
     assert (found.lineage, found.service) == ([2, 3], whose)
 
 
-def test_a_snapshot_of_its_own_should_be_no_older_than_what_the_primary_has() -> None:
-    found = planned(1050)
+def test_local_snapshot_should_be_about_as_recent_as_that_of_the_primary() -> None:
+    found = planned_history(1050)
     assert found is not None
     assert (found.least_snapshot, found.recent_snapshot) == (100, 850)
 
 
-def test_in_a_recovery_the_old_ledger_counts_as_far_as_it_was_recovered() -> None:
+def test_recovery_joiner_reuses_the_old_ledger_up_to_the_recovered_txid() -> None:
     of = status(LEADER, attempt=attempt(winner=chosen_node("a")))
-    found = planned(200, of=of)
+    found = planned_history(200, of=of)
     assert found == LedgerHistory(least_snapshot=100, lineage=[0], service=OLD, until="2.20", joins=NEW)
 
 
-# Who sends it
+# The sender
 
 JOINER = record("j", join_target="a", node_id=None, history=LedgerHistory())
-STAGES = pod("j", stage=ContainerView(running=True), ccf=ContainerView())
-AWAITS = {"j": ReadProgress(0, 0, awaits_history=True)}
+STAGING_POD = pod("j", stage=ContainerView(running=True), ccf=ContainerView())
+AWAITS_HISTORY = {"j": ReadProgress(0, 0, awaits_history=True)}
 SENDER = names.history_sender("j")
 
 
@@ -200,18 +204,18 @@ def sender(on: str = "v-a", **fields: Any) -> PodView:
 
 
 def changes(*others: PodView, joiner: Any = JOINER, leader: Any = LEADER, **fields: Any) -> list[Effect]:
-    pods = {one.name: one for one in (pod("a"), STAGES, *others)}
-    ctx = context(status(leader, joiner), **{"pods": pods, "read": AWAITS, **fields})
+    pods = {one.name: one for one in (pod("a"), STAGING_POD, *others)}
+    ctx = context(status(leader, joiner), **{"pods": pods, "read": AWAITS_HISTORY, **fields})
     return list(sender_changes(ctx))
 
 
-def test_a_joiner_that_lacks_something_is_sent_it_from_whom_it_joins_through() -> None:
+def test_missing_history_is_sent_from_the_join_target() -> None:
     assert changes() == [SendHistory(node="j", source="a", receiver="j")]
     assert changes(sender()) == []
 
 
 @pytest.mark.parametrize("phase", ["Failed", "Succeeded"])
-def test_one_that_is_over_makes_way_for_another(phase: str) -> None:
+def test_finished_sender_is_deleted_so_that_it_can_be_recreated(phase: str) -> None:
     assert changes(sender(phase=phase)) == [DeletePod(pod=SENDER, uid=f"uid-{SENDER}")]
 
 
@@ -226,7 +230,7 @@ def test_one_that_is_over_makes_way_for_another(phase: str) -> None:
     ],
     ids=["served", "stopped", "ended", "the source has ended", "the source stops"],
 )
-def test_nobody_is_sent_in_vain(fields: dict[str, Any]) -> None:
+def test_sender_is_deleted_when_the_transfer_is_done_or_either_node_stops(fields: dict[str, Any]) -> None:
     assert changes(**fields) == []
     assert changes(sender(), **fields) == [DeletePod(pod=SENDER, uid=f"uid-{SENDER}")]
     assert changes(sender(deleting=True), **fields) == []
@@ -243,15 +247,15 @@ def test_nobody_is_sent_in_vain(fields: dict[str, Any]) -> None:
         pytest.param(False, 1, "", "a", id="the last joiner has failed otherwise"),
     ],
 )
-def test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send(
+def test_source_rotates_after_a_joiner_received_no_snapshot(
     no_snapshot: bool, generation: int, silent: str, source: str
 ) -> None:
     serving = [record(name, serving=True) for name in "abc"]
     failures = JoinFailures(count=1, last_at=START, no_snapshot=no_snapshot)
     ctx = context(
         status(*serving, JOINER.model_copy(update={"generation": generation}), join_failures=failures),
-        pods={"j": STAGES},
-        read=AWAITS,
+        pods={"j": STAGING_POD},
+        read=AWAITS_HISTORY,
         claims={it.volume: claim(it.volume) for it in serving},
         answers={name: answers(name) for name in "abc" if name not in silent},
     )
@@ -259,24 +263,24 @@ def test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send(
 
 
 @pytest.mark.parametrize("failures", [JoinFailures(count=1, last_at=START, no_snapshot=True), None])
-def test_a_sender_beside_a_node_that_has_ended_makes_way_for_another(failures: JoinFailures | None) -> None:
+def test_sender_on_the_volume_of_a_terminated_node_is_deleted(failures: JoinFailures | None) -> None:
     nodes = [record("a", serving=True), record("b", ended=end())]
     ctx = context(
         status(*nodes, JOINER, join_failures=failures),
-        pods={"j": STAGES, SENDER: sender("v-b")},
-        read=AWAITS,
+        pods={"j": STAGING_POD, SENDER: sender("v-b")},
+        read=AWAITS_HISTORY,
         claims={it.volume: claim(it.volume) for it in nodes},
         answers={"a": answers("a")},
     )
     assert list(sender_changes(ctx)) == [DeletePod(SENDER, f"uid-{SENDER}")]
 
 
-def test_an_operator_that_has_heard_nothing_yet_neither_begins_a_transfer_nor_ends_one() -> None:
+def test_transfer_is_neither_started_nor_stopped_without_a_progress_report() -> None:
     assert changes(read={}) == []
     assert changes(sender(), read={}) == []
 
 
-# Who must copy all of it
+# Joiners that copy the entire ledger
 
 
 @pytest.mark.parametrize(
@@ -308,17 +312,17 @@ def test_an_operator_that_has_heard_nothing_yet_neither_begins_a_transfer_nor_en
         "from another",
     ],
 )
-def test_one_joiner_after_the_other_copies_a_long_ledger(
+def test_active_joiner_without_a_snapshot_counts_as_copying_a_long_ledger(
     last_signed: int, joiner: dict[str, Any], said: str | None, after: int, expected: bool
 ) -> None:
     coming = record("j", **{"join_target": "a", **joiner})
-    heard = {**led(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
+    heard = {**primary_answers(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
     ctx = context(status(LEADER, coming), answers=heard, spec=SMALL, after=after)
     assert is_copying_long_ledger(ctx, LEADER) is expected
 
 
 def test_a_waiting_joiner_that_refuses_to_report_its_state_copies_nothing():
-    heard = {**led(100), "j": pending("j")}
+    heard = {**primary_answers(100), "j": pending("j")}
     ctx = context(status(LEADER, record("j", join_target="a")), answers=heard, spec=SMALL)
     assert not is_copying_long_ledger(ctx, LEADER)
 
@@ -333,23 +337,25 @@ def test_a_waiting_joiner_that_refuses_to_report_its_state_copies_nothing():
     ],
     ids=["scrubbing has found one", "one that is too old", "a candidate has started from one", "no candidate has"],
 )
-def test_joiners_that_will_find_a_snapshot_start_side_by_side(known: dict[str, Any], expected: bool) -> None:
+def test_joiners_that_will_find_a_snapshot_start_concurrently(known: dict[str, Any], expected: bool) -> None:
     coming = record("j", join_target="a", history=LedgerHistory(least_snapshot=50))
-    assert is_copying_long_ledger(context(status(LEADER, coming, **known), answers=led(100), spec=SMALL), LEADER) is (
-        expected
-    )
+    assert is_copying_long_ledger(
+        context(status(LEADER, coming, **known), answers=primary_answers(100), spec=SMALL), LEADER
+    ) is (expected)
 
 
 @pytest.mark.parametrize(("size", "expected"), [(LARGE_LEDGER - 1, False), (LARGE_LEDGER, True)])
-def test_a_ledger_of_few_large_entries_is_long_too(size: int, expected: bool) -> None:
+def test_ledger_with_few_large_entries_counts_as_long(size: int, expected: bool) -> None:
     measured = volume("v-a", room=StagedDiskSpace(at=START, generation=0, ledger_bytes=size))
-    ctx = context(status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=led(9), spec=SMALL)
+    ctx = context(
+        status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=primary_answers(9), spec=SMALL
+    )
     assert is_copying_long_ledger(ctx, LEADER) is expected
 
 
-def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:
+def test_joiner_that_started_from_a_snapshot_is_not_copying_a_long_ledger() -> None:
     coming = record("j", join_target="a", history=LedgerHistory())
-    heard = {**led(100), "j": started_from(50, answers("j", state="PartOfNetwork"))}
+    heard = {**primary_answers(100), "j": started_from(50, answers("j", state="PartOfNetwork"))}
     assert not is_copying_long_ledger(context(status(LEADER, coming), answers=heard, spec=SMALL), LEADER)
 
 
@@ -357,7 +363,7 @@ def test_one_that_has_started_from_a_snapshot_copies_nothing() -> None:
     ("measured", "expected"),
     [({}, False), ({89: 900}, False), ({90: 900}, True), ({110: 900}, True), ({50: 900, 100: 901}, False)],
 )
-def test_a_backfilled_joiner_does_without_a_sender_only_by_a_measure_of_nearly_all_of_the_ledger(
+def test_backfilled_joiner_fetches_a_snapshot_only_if_most_of_the_ledger_was_measured(
     measured: dict[int, int], expected: bool
 ) -> None:
     joiner = record("j", backfill=Backfill(), least_ledger_bytes=900)

@@ -17,7 +17,10 @@ from ccf_operator.domain.quorum.quorum_loss import majority
 def change(
     trusted: str, *, ended: str = "", silent: str = "", joiners: str = "", surplus: str = "", wanted: int = 3
 ) -> tuple[str, str]:
-    """Nodes to remove and to trust. The first of `trusted` leads; whoever neither ended nor is silent follows it."""
+    """Return the nodes to remove and to trust.
+
+    The first node of `trusted` is the primary. All nodes that are not in `ended` or `silent` follow it.
+    """
     now = Membership(set(trusted), set(ended), set(trusted) - set(ended) - set(silent), trusted[0])
     found = next_change(now, list(joiners), list(surplus), wanted)
     return "".join(found.remove), "".join(found.trust)
@@ -34,7 +37,9 @@ def change(
         (change("abcde", ended="de", joiners="fg", wanted=5), ("de", "fg")),
     ],
 )
-def test_the_dead_go_and_others_come_in_their_place(there: tuple[str, str], expected: tuple[str, str]) -> None:
+def test_terminated_nodes_are_removed_and_joiners_replace_them(
+    there: tuple[str, str], expected: tuple[str, str]
+) -> None:
     assert there == expected
 
 
@@ -47,7 +52,7 @@ def test_the_dead_go_and_others_come_in_their_place(there: tuple[str, str], expe
         (change("abc", ended="c", joiners="def", wanted=5), ("c", "d")),
     ],
 )
-def test_no_more_come_than_leave_those_who_are_there_a_quorum(
+def test_joiners_are_limited_so_that_existing_nodes_keep_a_quorum(
     there: tuple[str, str], expected: tuple[str, str]
 ) -> None:
     assert there == expected
@@ -56,7 +61,9 @@ def test_no_more_come_than_leave_those_who_are_there_a_quorum(
 @pytest.mark.parametrize(
     ("joiners", "wanted", "expected"), [("d", 3, ""), ("de", 3, "de"), ("defg", 9, "de"), ("d", 2, "d"), ("d", 1, "")]
 )
-def test_a_node_that_is_alone_is_joined_by_two_at_once(joiners: str, wanted: int, expected: str) -> None:
+def test_single_node_growing_to_three_or_more_trusts_two_joiners_together(
+    joiners: str, wanted: int, expected: str
+) -> None:
     assert change("a", joiners=joiners, wanted=wanted) == ("", expected)
 
 
@@ -72,7 +79,7 @@ def test_a_node_that_is_alone_is_joined_by_two_at_once(joiners: str, wanted: int
         pytest.param("a", "", "def", "def", 5, ("", "de"), id="a node that is alone needs two"),
     ],
 )
-def test_one_joiner_at_a_time_is_trusted_that_copies_a_long_ledger(
+def test_joiners_that_copy_a_long_ledger_are_trusted_one_at_a_time(
     trusted: str, ended: str, joiners: str, copying: str, wanted: int, expected: tuple[str, str]
 ) -> None:
     now = Membership(set(trusted), set(ended), set(trusted) - set(ended), "a", copying=set(copying))
@@ -87,7 +94,7 @@ def test_surplus_nodes_leave_one_at_a_time_and_never_the_primary() -> None:
     assert change("abc", surplus="x", wanted=2) == ("", ""), "nobody who is no part of it"
 
 
-def test_a_node_without_which_no_quorum_is_seen_stays() -> None:
+def test_surplus_node_is_kept_if_the_quorum_needs_it() -> None:
     assert change("abcd", silent="d", surplus="dcb", wanted=3) == ("d", "")
     assert change("abc", silent="c", surplus="b", wanted=2) == ("", "")
 
@@ -108,15 +115,15 @@ def memberships(draw: st.DrawFn) -> tuple[Membership, list[str], list[str], int]
     return now, joiners, list(surplus), draw(st.integers(1, 9))
 
 
-def after(now: Membership, change: NodeChange) -> set[str]:
+def trusted_after(now: Membership, change: NodeChange) -> set[str]:
     return (set(now.trusted) - set(change.remove)) | set(change.trust)
 
 
 @given(memberships())
-def test_the_quorum_is_safe_on_the_way(case: tuple[Membership, list[str], list[str], int]) -> None:
+def test_every_membership_change_preserves_the_quorum(case: tuple[Membership, list[str], list[str], int]) -> None:
     now, joiners, surplus, wanted = case
     found = next_change(now, joiners, surplus, wanted)
-    then = after(now, found)
+    then = trusted_after(now, found)
     if then == now.trusted:
         return
     assert not then & now.ended, "whoever has ended goes before anything else is done"
@@ -132,13 +139,13 @@ def test_the_quorum_is_safe_on_the_way(case: tuple[Membership, list[str], list[s
 
 
 @given(memberships())
-def test_where_all_is_well_it_comes_to_what_is_wanted(case: tuple[Membership, list[str], list[str], int]) -> None:
+def test_healthy_service_converges_to_the_desired_size(case: tuple[Membership, list[str], list[str], int]) -> None:
     now, joiners, _, wanted = case
     now = Membership(now.trusted, now.ended, now.trusted - now.ended, now.primary)
     for _ in range(20):
         waiting = [node for node in joiners if node not in now.trusted]
         surplus = sorted(now.trusted, reverse=True)
-        then = after(now, next_change(now, waiting, surplus, wanted))
+        then = trusted_after(now, next_change(now, waiting, surplus, wanted))
         if then == now.trusted:
             break
         now = Membership(then, now.ended, then - now.ended, now.primary)
@@ -160,9 +167,9 @@ def replaced(
     disrupted: str = "",
     wanted: int = 3,
 ) -> tuple[str, str]:
-    """Whom to remove and whom to trust, each node a letter; `a` leads.
+    """Return the nodes to remove and to trust. Each letter is a node, and `a` is the primary.
 
-    Those `behind` have never caught up, those that are `late` have fallen behind since.
+    Nodes in `behind` have never caught up. Nodes in `late` caught up and then fell behind.
     """
     now = Membership(set(trusted), set(), set(trusted) - set(silent), "a", set(late), disrupted=set(disrupted))
     of = Replacement(tuple(old), set(trusted) - set(behind), dict.fromkeys(waits, through))
@@ -197,7 +204,7 @@ def replaced(
         (replaced("abcde", "bc"), ("", ""), "too many go first"),
     ],
 )
-def test_one_node_is_replaced_where_those_who_stay_are_a_quorum(
+def test_node_is_replaced_only_if_the_remaining_nodes_form_a_quorum(
     change: tuple[str, str], expected: tuple[str, str], why: str
 ) -> None:
     assert change == expected, why

@@ -35,7 +35,7 @@ from unit.domain.given import (
 ABC = [record("a", command=Command.START), record("b"), record("c")]
 
 
-def wanted(
+def scale(
     of: list[NodeRecord], said: dict[str, NodeAnswers], *, nodes: int = 3, known: Any = None, **observed: Any
 ) -> tuple[Draft, MembershipChanges]:
     ctx = context(status(*of, configuration=known), answers=said, spec=spec(nodes=nodes), **observed)
@@ -50,32 +50,32 @@ def stops(ctx: Draft) -> dict[str, str]:
     return {r.name: r.stop for r in ctx.status.nodes if r.stop is not None}
 
 
-def test_missing_nodes_join_all_at_once() -> None:
-    ctx, _ = wanted(ABC[:1], quorum("a"))
+def test_missing_nodes_are_planned_together() -> None:
+    ctx, _ = scale(ABC[:1], quorum("a"))
     assert len(planned(ctx)) == 2
-    ctx, _ = wanted(ABC[:1], quorum("a"), nodes=9)
+    ctx, _ = scale(ABC[:1], quorum("a"), nodes=9)
     assert len(planned(ctx)) == 8
 
 
 def test_without_a_primary_nothing_is_planned() -> None:
-    ctx, asked = wanted(ABC[:1], {"a": answers("a", configs=[config("a")])})
+    ctx, asked = scale(ABC[:1], {"a": answers("a", configs=[config("a")])})
     assert not planned(ctx)
     assert asked == MembershipChanges()
 
 
-def test_joiners_under_way_are_counted() -> None:
-    ctx, _ = wanted([ABC[0], record("j", join_target="a")], quorum("a"))
+def test_existing_joiners_count_toward_the_desired_size() -> None:
+    ctx, _ = scale([ABC[0], record("j", join_target="a")], quorum("a"))
     assert len(planned(ctx)) == 1
 
 
-def test_a_dead_member_gets_a_replacement_that_members_must_trust_as_they_remove_it() -> None:
+def test_members_are_asked_to_trust_a_replacement_and_remove_the_terminated_node() -> None:
     dead = [*ABC[:2], record("c", ended=end())]
-    ctx, _ = wanted(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
+    ctx, _ = scale(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
     assert len(planned(ctx)) == 1
     rows = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
     said = quorum("a", "b", members="abc", rows=rows)
     said["j"] = pending("j")
-    ctx, asked = wanted([*dead, record("j", join_target="a")], said, known=configuration("a", "b", "c"))
+    ctx, asked = scale([*dead, record("j", join_target="a")], said, known=configuration("a", "b", "c"))
     assert not planned(ctx)
     assert [r.name for r in asked.trust] == ["j"]
     assert asked.remove == (node_id("c"),)
@@ -94,7 +94,7 @@ def test_a_dead_member_gets_a_replacement_that_members_must_trust_as_they_remove
         pytest.param("abcd", 10, "", "d", "e", id="it has fallen silent"),
     ],
 )
-def test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger(
+def test_members_are_asked_to_trust_one_joiner_at_a_time_if_the_ledger_is_long(
     trusted: str, tx_count: int, from_snapshot: str, silent: str, expected: str
 ) -> None:
     rows = {name: "Trusted" if name in trusted else "Pending" for name in "abcde"}
@@ -114,7 +114,7 @@ def test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger(
 
 
 @pytest.mark.parametrize(("heard_before_ms", "expected"), [(UNHEARD_MS - 1, []), (UNHEARD_MS, ["e"])])
-def test_a_trusted_joiner_that_the_primary_does_not_hear_holds_up_nobody(
+def test_trusted_joiner_without_recent_acknowledgements_does_not_delay_other_joiners(
     heard_before_ms: int, expected: list[str]
 ) -> None:
     rows = {name: "Pending" if name == "e" else "Trusted" for name in "abcde"}
@@ -131,86 +131,86 @@ def test_a_trusted_joiner_that_the_primary_does_not_hear_holds_up_nobody(
     assert [it.name for it in ensure_nodes(ctx, view(ctx)).trust] == expected
 
 
-def test_fewer_nodes_are_the_members_to_remove_the_newest_first_and_never_the_primary() -> None:
+def test_scale_down_removes_the_newest_node_first_and_never_the_primary() -> None:
     of = [ABC[0], record("b"), record("c", planned_at=ABC[0].planned_at.replace(year=2027))]
-    ctx, asked = wanted(of, quorum("a", "b", "c"), nodes=2)
+    ctx, asked = scale(of, quorum("a", "b", "c"), nodes=2)
     assert asked.remove == (node_id("c"),)
     assert not stops(ctx)
-    _, asked = wanted(of, quorum("c", "a", "b"), nodes=1)
+    _, asked = scale(of, quorum("c", "a", "b"), nodes=1)
     assert node_id("c") not in asked.remove
     assert len(asked.remove) == 2
 
 
-def test_one_that_does_not_answer_goes_before_any_that_does() -> None:
-    # It may have died unseen: to remove another beside it would leave no quorum.
-    _, asked = wanted(ABC, quorum("a", "c", members="abc"), nodes=2)
+def test_scale_down_removes_an_unresponsive_node_first() -> None:
+    # It may have failed unnoticed. Removing another node would then lose the quorum.
+    _, asked = scale(ABC, quorum("a", "c", members="abc"), nodes=2)
     assert asked.remove == (node_id("b"),)
 
 
 def test_joiners_that_are_not_needed_any_more_are_stopped() -> None:
-    ctx, _ = wanted([*ABC, record("j", join_target="a")], quorum("a", "b", "c"))
+    ctx, _ = scale([*ABC, record("j", join_target="a")], quorum("a", "b", "c"))
     assert stops(ctx) == {"j": "NotNeeded"}
 
 
-def test_a_joiner_that_is_trusted_before_it_has_said_who_it_is_is_no_spare_one() -> None:
+def test_joiner_trusted_before_its_id_is_known_is_not_surplus() -> None:
     of = [*ABC[:2], record("c", node_id=None, join_target="a")]
-    ctx, _ = wanted(of, quorum("a", "b", members="abc"))
+    ctx, _ = scale(of, quorum("a", "b", members="abc"))
     assert not stops(ctx)
     assert not planned(ctx)
     of = [*of, record("j", join_target="a")]
-    ctx, _ = wanted(of, quorum("a", "b", members="abc"))
+    ctx, _ = scale(of, quorum("a", "b", members="abc"))
     assert stops(ctx) == {"j": "NotNeeded"}, "whoever is trusted as c, three there are without it"
 
 
-def test_a_retired_node_is_stopped_when_ccf_lists_it_and_its_row_goes_after_its_end() -> None:
+def test_removable_node_is_stopped_and_its_row_is_deleted_after_it_terminates() -> None:
     said = quorum("a", "b", members="ab", removable=["c"])
-    ctx, _ = wanted(ABC, said, nodes=2)
+    ctx, _ = scale(ABC, said, nodes=2)
     assert stops(ctx) == {"c": "Retired"}
     assert not [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)]
-    ctx, _ = wanted([*ABC[:2], record("c", stop="Retired", ended=end())], said, nodes=2)
+    ctx, _ = scale([*ABC[:2], record("c", stop="Retired", ended=end())], said, nodes=2)
     assert [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("c"))]
 
 
-def test_the_row_of_a_node_that_is_forgotten_goes_too() -> None:
-    ctx, _ = wanted(ABC[:2], quorum("a", "b", removable=["x"]), nodes=2)
+def test_row_of_a_removable_node_without_a_record_is_deleted() -> None:
+    ctx, _ = scale(ABC[:2], quorum("a", "b", removable=["x"]), nodes=2)
     assert [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("x"))]
 
 
-def test_a_retired_node_that_is_not_listed_yet_goes_on() -> None:
-    # CCF facts §7.2: until then it counts in the old configuration's quorum. It is no joiner that is not needed.
+def test_retired_node_keeps_running_until_ccf_lists_it_as_removable() -> None:
+    # CCF facts §7.2: until then, it counts toward the old configuration's quorum. It is not a surplus joiner.
     joined = record("c", joined_at=ABC[0].planned_at, join_target="a")
-    ctx, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=2)
+    ctx, _ = scale([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=2)
     assert not stops(ctx)
     rows = {"a": "Trusted", "b": "Trusted", "c": "Retired"}
-    ctx, _ = wanted([*ABC[:2], record("c", join_target="a")], quorum("a", "b", members="ab", rows=rows), nodes=2)
+    ctx, _ = scale([*ABC[:2], record("c", join_target="a")], quorum("a", "b", members="ab", rows=rows), nodes=2)
     assert not stops(ctx)
-    ctx, _ = wanted([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=3)
+    ctx, _ = scale([*ABC[:2], joined], quorum("a", "b", members="ab"), nodes=3)
     assert planned(ctx), "nor does it stand for the one that is to replace it"
 
 
-def test_a_rolled_back_joiner_makes_room_for_another_after_a_while() -> None:
+def test_rolled_back_joiner_is_stopped_and_replaced_after_a_delay() -> None:
     of = [*ABC[:2], record("j", join_target="a", rolled_back_since=at(0))]
-    ctx, _ = wanted(of, quorum("a", "b"), after=20)
+    ctx, _ = scale(of, quorum("a", "b"), after=20)
     assert not stops(ctx)
     assert not planned(ctx)
-    ctx, _ = wanted(of, quorum("a", "b"), after=40)
+    ctx, _ = scale(of, quorum("a", "b"), after=40)
     assert stops(ctx) == {"j": "RolledBack"}
     assert not planned(ctx), "not at once: something may be wrong that the next would run into, too"
     ctx.status.nodes[2].ended = end()
-    again, _ = wanted(ctx.status.nodes, quorum("a", "b"), after=60)
+    again, _ = scale(ctx.status.nodes, quorum("a", "b"), after=60)
     assert len(planned(again)) == 1
 
 
-def test_the_pod_of_a_node_that_has_ended_and_is_no_part_of_it_any_more_is_let_go() -> None:
-    ctx, _ = wanted([*ABC[:2], record("c", ended=end(), joined_at=end().at)], quorum("a", "b"), nodes=2)
+def test_terminated_node_outside_the_configuration_is_marked_as_gone() -> None:
+    ctx, _ = scale([*ABC[:2], record("c", ended=end(), joined_at=end().at)], quorum("a", "b"), nodes=2)
     assert stops(ctx) == {"c": "Gone"}
 
 
-def test_a_joiner_that_keeps_failing_does_not_keep_pods_coming() -> None:
-    ctx, _ = wanted([ABC[0], record("j", join_target="a", ended=end())], quorum("a"), nodes=2)
+def test_failed_joiner_is_not_replaced_immediately() -> None:
+    ctx, _ = scale([ABC[0], record("j", join_target="a", ended=end())], quorum("a"), nodes=2)
     assert stops(ctx) == {"j": "NotJoined"}
     assert not planned(ctx)
-    again, _ = wanted([ABC[0]], quorum("a"), nodes=2)
+    again, _ = scale([ABC[0]], quorum("a"), nodes=2)
     assert planned(again)
 
 
@@ -218,7 +218,7 @@ def test_a_joiner_that_keeps_failing_does_not_keep_pods_coming() -> None:
 def test_members_are_not_asked_to_trust_a_joiner_whose_row_has_expired(
     row: dict[str, str], expected: list[str]
 ) -> None:
-    """From 7.0.16 on the row of one that has not asked for an hour is removed (CCF #8173)."""
+    """From 7.0.16, CCF removes the row of a joiner that has sent no join request for an hour (CCF #8173)."""
     said = {**quorum("a", rows={"a": "Trusted", **row}), "j": pending("j")}
-    _, asked = wanted([ABC[0], record("j", join_target="a")], said, nodes=2)
+    _, asked = scale([ABC[0], record("j", join_target="a")], said, nodes=2)
     assert [r.name for r in asked.trust] == expected

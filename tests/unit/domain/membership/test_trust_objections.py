@@ -9,27 +9,27 @@ from ccf_operator.api.service_status import Participation, QuorumStatus
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objection
 from unit.domain.given import START, end, quorum_without, record, status
 
-WELL = QuorumStatus()
+HEALTHY = QuorumStatus()
 
 
 @pytest.mark.parametrize(
     ("joiner", "target", "quorum", "objection"),
     [
-        ({}, {}, WELL, None),
+        ({}, {}, HEALTHY, None),
         ({}, {}, quorum_without("another"), None),
-        ({"joined_at": START}, {"ended": end()}, WELL, None),
-        ({"awaits_dns": True}, {}, WELL, TrustObjection.NAME_UNRESOLVED),
-        ({"ended": end()}, {}, WELL, TrustObjection.ENDED),
-        ({"stop": StopReason.NOT_NEEDED}, {}, WELL, TrustObjection.STOPPING),
-        ({}, {"ended": end()}, WELL, TrustObjection.TARGET_GONE),
-        ({}, {"stop": StopReason.RETIRED}, WELL, TrustObjection.TARGET_GONE),
+        ({"joined_at": START}, {"ended": end()}, HEALTHY, None),
+        ({"awaits_dns": True}, {}, HEALTHY, TrustObjection.NAME_UNRESOLVED),
+        ({"ended": end()}, {}, HEALTHY, TrustObjection.ENDED),
+        ({"stop": StopReason.NOT_NEEDED}, {}, HEALTHY, TrustObjection.STOPPING),
+        ({}, {"ended": end()}, HEALTHY, TrustObjection.TARGET_GONE),
+        ({}, {"stop": StopReason.RETIRED}, HEALTHY, TrustObjection.TARGET_GONE),
         ({}, {}, quorum_without("target"), TrustObjection.TARGET_SILENT),
         ({}, {}, quorum_without("target", Participation.NOT_REPORTED), TrustObjection.TARGET_SILENT),
         ({}, {}, quorum_without("target", Participation.NO_PRIMARY), TrustObjection.TARGET_SILENT),
         ({}, {}, QuorumStatus(unseen_since=START), TrustObjection.NO_QUORUM),
     ],
 )
-def test_objections(
+def test_trust_is_refused_if_the_joiner_its_target_or_the_quorum_is_unavailable(
     joiner: dict[str, Any], target: dict[str, Any], quorum: QuorumStatus, objection: TrustObjection | None
 ) -> None:
     waiting = record("j", join_target="target", **joiner)

@@ -49,7 +49,7 @@ def mark(committed: int) -> HighWaterMark:
     return HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
 
 
-def missing(
+def missing_space(
     check: LedgerCheck | None, storage: dict[str, str] | None = None, committed: int = 10_000, **of: Any
 ) -> int:
     one, other = volume("v-a", check=check, **of), volume("v-b", check=scrubbed(10 * GIGABYTE))
@@ -92,24 +92,26 @@ def missing(
         "scrubbed in vain",
     ],
 )
-def test_how_much_room_is_missing_for_a_node(known: dict[str, Any], expected: int) -> None:
-    assert missing(**known) == expected
+def test_missing_disk_space_depends_on_how_much_of_the_ledger_must_be_copied(
+    known: dict[str, Any], expected: int
+) -> None:
+    assert missing_space(**known) == expected
 
 
-def test_a_volume_that_was_too_full_is_tried_again_later() -> None:
-    """Nobody looks at it any more, and somebody may have made room."""
+def test_full_volume_is_retried_after_an_hour() -> None:
+    """The volume is no longer measured, and an administrator may have freed disk space."""
     of = status(record("a", ended=end(after=100)), volumes=[volume("v-a", check=scrubbed(0))])
     assert missing_room(context(of, after=100 + 3599), of.volumes[0]) > 0
     assert missing_room(context(of, after=100 + 3600), of.volumes[0]) == 0
 
 
-def test_a_joiner_goes_where_there_is_room() -> None:
+def test_joiner_uses_only_volumes_with_enough_disk_space() -> None:
     volumes = [volume("v-a", check=scrubbed(5)), volume("v-b", check=scrubbed(GIGABYTE))]
     ctx = context(status(volumes=volumes), claims={name: claim(name) for name in ("v-a", "v-b")})
     assert [it.name for it in free_volumes(ctx)] == ["v-b"]
 
 
-def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen() -> None:
+def test_disk_space_reported_by_stage_is_recorded_once() -> None:
     said = termination_message(Report(Outcome.STAGED, 1, room=DiskSpaceReport(free_bytes=5, ledger_bytes=9)))
     of = status(record("a", generation=1), volumes=[volume("v-a", room=staged(GIGABYTE))])
     observed = {
@@ -127,7 +129,9 @@ def test_the_room_that_a_node_has_found_is_on_record_from_when_it_was_first_seen
     [({}, 900), ({"stop": StopReason.LOSER}, 500), ({"ended": end()}, 500), ({"generation": 1}, 500)],
     ids=["the longest", "not that of a loser", "nor of a node that has ended", "nor of one before it on its volume"],
 )
-def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected: int) -> None:
+def test_joiner_is_planned_with_the_largest_ledger_size_of_the_current_nodes(
+    other: dict[str, Any], expected: int
+) -> None:
     volumes = [volume("v-a", room=staged(GIGABYTE, 500)), volume("v-b", check=scrubbed(GIGABYTE, 900), service=NEW)]
     ctx = context(status(record("a"), record("b", **other), volumes=volumes))
     plan_joiners(ctx, WantedJoiners(1, ctx.status.nodes[0], "PEM", ctx.node_spec))
@@ -143,7 +147,7 @@ def test_a_joiner_is_told_the_size_of_the_ledger(other: dict[str, Any], expected
     ],
     ids=["for a candidate", "for the last joiner", "for the next joiner"],
 )
-def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> None:
+def test_required_action_reports_the_missing_bytes(known: dict[str, Any]) -> None:
     ctx = context(status(record("a"), **known), claims={name: claim(name) for name in ("v-a", "v-b")})
     step = advise_on_obstacles(find_obstacles(ctx), "bank")
     assert step is not None
@@ -152,18 +156,18 @@ def test_programs_are_told_how_many_bytes_are_missing(known: dict[str, Any]) -> 
     assert step.required.errno == "ENOSPC"
 
 
-def test_the_size_stays_known_when_all_nodes_have_begun_on_empty_volumes() -> None:
+def test_ledger_size_stays_known_when_all_nodes_started_on_empty_volumes() -> None:
     of = status(record("a", least_ledger_bytes=900), volumes=[volume("v-a", room=staged(GIGABYTE))])
     assert known_ledger_bytes(of) == 900
 
 
-def test_a_volume_without_a_node_tells_the_size_except_in_a_recovery() -> None:
+def test_spare_volume_provides_the_ledger_size_except_in_a_recovery() -> None:
     volumes = [volume("v-a", check=scrubbed(0, 900))]
     assert known_ledger_bytes(status(volumes=volumes)) == 900
     assert known_ledger_bytes(status(volumes=volumes, attempt=attempt())) == 0
 
 
-def test_volumes_that_had_no_room_come_last_and_in_turn() -> None:
+def test_full_volumes_are_ranked_last_with_the_oldest_failure_first() -> None:
     refused = {"never_ran": NeverRan.STAGE_FAILED, "exit_code": ExitCode.NO_ROOM}
     nodes = [record(name, ended=end(after=it).model_copy(update=refused)) for name, it in {"a": 9, "b": 5}.items()]
     names = ("v-a", "v-b", "v-c")

@@ -1,4 +1,4 @@
-"""Pods run as the user that can read the volumes, whatever the spec says by now."""
+"""Pods run as the user that can read the volumes, even if the spec has changed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from unit.domain.given import configuration, observation, pod, quorum, record, s
 
 
 def observation_with(*, recorded: int | None, a: int | None, b: int | None = None, leads: bool = True) -> Observation:
-    """Two nodes, `a` the primary, whose pods run as these users."""
+    """Return an observation of two nodes whose pods run as these users. `a` is the primary."""
     of = status(record("a"), record("b"), configuration=configuration("a", "b"), run_as_user=recorded)
     pods = {name: pod(name, run_as_user=user) for name, user in (("a", a), ("b", b))}
     return observation(of, pods=pods, answers=quorum("a", "b") if leads else {})
@@ -28,31 +28,29 @@ def observation_with(*, recorded: int | None, a: int | None, b: int | None = Non
     ],
     ids=["the primary's", "not known yet", "the first counts", "edited", "nobody to ask"],
 )
-def test_the_user_of_the_volumes_is_on_record(observed: Observation, user: int | None) -> None:
+def test_volume_user_is_recorded_from_the_running_pods(observed: Observation, user: int | None) -> None:
     assert decide(observed).status.run_as_user == user
 
 
 @pytest.mark.parametrize(
     ("users", "user"), [((2000, 1000, 1000), 1000), ((2000, 1000), 2000), ((2000, 2000, 1000), 2000)]
 )
-def test_where_nodes_of_an_earlier_operator_differ_most_volumes_stay_readable(
-    users: tuple[int, ...], user: int
-) -> None:
-    """The first is the primary."""
+def test_most_common_user_is_recorded_when_pods_run_as_different_users(users: tuple[int, ...], user: int) -> None:
+    """The first user is that of the primary."""
     names = ("a", "b", "c")[: len(users)]
     of = status(*(record(name) for name in names), configuration=configuration(*names))
     pods = {name: pod(name, run_as_user=runs_as) for name, runs_as in zip(names, users, strict=True)}
     assert decide(observation(of, pods=pods, answers=quorum(*names))).status.run_as_user == user
 
 
-def test_another_user_in_the_spec_changes_no_pod() -> None:
+def test_recorded_user_overrides_a_changed_user_in_the_spec() -> None:
     changed = spec(pods={"runAsUser": 2000, "hostSpread": "Preferred"})
     kept = with_volume_user(changed, status(run_as_user=1000)).pods
     assert (kept.run_as_user, kept.host_spread) == (1000, changed.pods.host_spread)
     assert with_volume_user(changed, status()) == changed
 
 
-def test_people_are_told_that_it_does_not_count(wording) -> None:
+def test_ignored_user_in_the_spec_is_reported_as_an_obstacle(wording) -> None:
     of = status(record("a"), run_as_user=1000)
     told = decide(observation(of, requested_user=2000)).status.obstacles
     assert [(one.object, one.reason) for one in told] == [("CCFNetwork bank", "OtherUser")]

@@ -11,10 +11,10 @@ from unit.domain.given import at, pod
 from unit.domain.nodes.scrubbed_network import HOUR
 
 POD = names.spare_scrubber("v-s", 0)
-GONE = DeletePod(POD, f"uid-{POD}", grace_seconds=0)
+DELETE_SCRUBBER = DeletePod(POD, f"uid-{POD}", grace_seconds=0)
 
 
-def reader(**fields: Any) -> PodView:
+def spare_scrubber(**fields: Any) -> PodView:
     known = {"labels": {labels.ROLE: labels.Role.SCRUBBER.value}, "claim": "v-s", "created_at": at(HOUR)}
     running = {"scanner": ContainerView(running=True), "ccf": ContainerView(), "stage": ContainerView()}
     return pod(POD, **{**known, **running, **fields})

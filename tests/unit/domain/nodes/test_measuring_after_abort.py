@@ -11,7 +11,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.effects import ScrubSpareVolume
 from unit.domain.given import START, configuration, end, record, volume
 from unit.domain.nodes.scrubbed_network import NODES, changes, check, network
-from unit.domain.nodes.spare_scrubber import GONE, reader
+from unit.domain.nodes.spare_scrubber import DELETE_SCRUBBER, spare_scrubber
 
 NO_PRIMARY = QuorumStatus(unseen_since=START)
 
@@ -47,5 +47,5 @@ def test_no_pod_is_created_where_scrubbing_is_off(storage: dict[str, str]) -> No
 
 
 def test_the_pod_stays_until_a_recovery_may_need_the_volume() -> None:
-    assert changes(degraded(), reader()) == []
-    assert changes(degraded(quorum=NO_PRIMARY), reader()) == [GONE]
+    assert changes(degraded(), spare_scrubber()) == []
+    assert changes(degraded(quorum=NO_PRIMARY), spare_scrubber()) == [DELETE_SCRUBBER]

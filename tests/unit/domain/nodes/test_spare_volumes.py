@@ -20,7 +20,7 @@ from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, configuration, pod, record, volume
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report
-from unit.domain.nodes.spare_scrubber import GONE, reader
+from unit.domain.nodes.spare_scrubber import DELETE_SCRUBBER, spare_scrubber
 
 
 def with_spare(spare: dict[str, Any] | None = None, **fields: Any) -> NetworkStatus:
@@ -37,7 +37,7 @@ def intact_condition(ctx: Draft) -> Condition:
 
 def after_scrub(of: NetworkStatus, **found: Any) -> Draft:
     said = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
-    ctx = context_with(of, reader(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
+    ctx = context_with(of, spare_scrubber(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
     update_ledger_checks(ctx)
     return ctx
 
@@ -90,18 +90,18 @@ def test_spare_volume_is_not_scrubbed_while_another_pod_mounts_it() -> None:
     ],
 )
 def test_spare_scrub_stops_when_the_volume_may_be_needed_or_is_deleted(fields: dict[str, Any], going: str) -> None:
-    assert changes(with_spare(), reader(), after=HOUR) == []
-    assert changes(with_spare(**fields), reader(), after=HOUR, going=going) == [GONE]
+    assert changes(with_spare(), spare_scrubber(), after=HOUR) == []
+    assert changes(with_spare(**fields), spare_scrubber(), after=HOUR, going=going) == [DELETE_SCRUBBER]
     assert changes(with_spare(**fields), after=HOUR, going=going) == []
 
 
 def test_unschedulable_spare_scrubber_times_out_early_without_side_effects() -> None:
-    pending = reader(
+    pending = spare_scrubber(
         phase="Pending", machine=None, unschedulable="volume node affinity conflict", scanner=ContainerView()
     )
     assert changes(with_spare(), pending, after=HOUR + 60) == []
     update_ledger_checks(ctx := context_with(with_spare(), pending, after=HOUR + 61))
-    assert list(scrub_changes(ctx)) == [GONE]
+    assert list(scrub_changes(ctx)) == [DELETE_SCRUBBER]
     assert changes(ctx.status, after=1.5 * HOUR - 1) == []
     assert changes(ctx.status, after=3 * HOUR) == [ScrubVolume("a", whole=True)]
     assert (intact_condition(ctx).status, "v-s" in intact_condition(ctx).message) == ("True", True)
@@ -112,7 +112,7 @@ def test_intact_spare_volume_is_recorded_and_its_scrubber_is_deleted() -> None:
     ctx = after_scrub(with_spare())
     assert (found := ctx.status.volumes[-1].check) is not None
     assert (found.whole_at, found.up_to) == (at(HOUR + 5), TxID(2, 480))
-    assert (list(scrub_changes(ctx)), intact_condition(ctx).status) == ([GONE], "True")
+    assert (list(scrub_changes(ctx)), intact_condition(ctx).status) == ([DELETE_SCRUBBER], "True")
 
 
 @pytest.mark.parametrize("found", [{"damage": "rot"}, {"up_to": None}], ids=["rotted", "its files are gone"])

@@ -54,7 +54,7 @@ def advise(**given):
     return advise_on_suspected_loss(ctx, view(ctx))
 
 
-def test_every_survivor_needs_a_majority_of_the_dead_committed_configuration() -> None:
+def test_deadlock_is_confirmed_only_if_the_committed_configuration_has_lost_its_majority() -> None:
     assert judge() is Deadlock.CONFIRMED
     assert judge(ended="de", running="abcjk") is Deadlock.NOT_SHOWN
 
@@ -82,7 +82,7 @@ def test_every_running_node_must_report_its_state(joiner) -> None:
     assert judge(j=joiner) is Deadlock.NOT_SHOWN
 
 
-def test_a_silent_node_outside_every_configuration_prevents_the_proof() -> None:
+def test_unresponsive_node_outside_every_configuration_prevents_the_proof() -> None:
     assert judge(running="abjkr", r=None) is Deadlock.NOT_SHOWN
 
 
@@ -94,7 +94,7 @@ def test_one_survivor_that_knows_of_the_commit_prevents_the_proof() -> None:
     assert judge(k=blocked("k", configs=[AFTER])) is Deadlock.NOT_SHOWN
 
 
-def test_a_commit_that_only_the_operator_has_seen_frees_no_survivor() -> None:
+def test_commit_seen_only_by_the_operator_does_not_prevent_the_proof() -> None:
     assert judge(known=configuration(*"abcjk", seqno=30)) is Deadlock.CONFIRMED
 
 

@@ -26,14 +26,14 @@ from unit.domain.given import (
 )
 
 
-def wanted(of: NetworkStatus, evictable: int = 0) -> list[Effect]:
+def budget_effects(of: NetworkStatus, evictable: int = 0) -> list[Effect]:
     return list(budget_changes(context(of), evictable))
 
 
 @pytest.mark.parametrize(
     ("nodes", "held", "let_go"), [("a", 1, 1), ("ab", 2, 2), ("abc", 3, 2), ("abcd", 4, 3), ("abcde", 5, 4)]
 )
-def test_all_nodes_stay_but_the_one_that_may_be_evicted(nodes: str, held: int, let_go: int) -> None:
+def test_budget_allows_one_eviction_only_with_at_least_three_nodes(nodes: str, held: int, let_go: int) -> None:
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=len(nodes)))
 
     assert (min_available(of.status, 0), min_available(of.status, 1)) == (held, let_go)
@@ -41,7 +41,7 @@ def test_all_nodes_stay_but_the_one_that_may_be_evicted(nodes: str, held: int, l
 
 @pytest.mark.parametrize(("nodes", "least"), [("a", 1), ("ab", 2), ("abc", 2)])
 @pytest.mark.parametrize("in_spec", [1, 2, 3, 5])
-def test_a_majority_stays_whatever_the_spec_asks_for(nodes: str, least: int, in_spec: int) -> None:
+def test_budget_keeps_a_majority_regardless_of_the_desired_size(nodes: str, least: int, in_spec: int) -> None:
     of = context(status(*map(record, nodes), configuration=configuration(*nodes)), spec=spec(nodes=in_spec))
 
     assert ApplyTrustedBudget(least) in budget_changes(of, 1)
@@ -52,7 +52,7 @@ def test_a_majority_stays_whatever_the_spec_asks_for(nodes: str, least: int, in_
     [("true", False, 4), ("true", True, 3), ("", False, 3)],
     ids=["it is retired", "it is being stopped", "it was never trusted"],
 )
-def test_a_node_that_leaves_makes_up_for_no_other(label: str, deleting: bool, least: int) -> None:
+def test_retired_node_that_still_runs_raises_min_available(label: str, deleting: bool, least: int) -> None:
     of = status(*map(record, "abcd"), configuration=configuration(*"abc"))
     leaving = pod("d", labels={labels.TRUSTED: label, labels.ROLE: "node"}, deleting=deleting)
 
@@ -65,20 +65,20 @@ def test_a_service_that_is_not_open_yet_keeps_its_quorum() -> None:
     assert min_available(of, 0) == 1
 
 
-def test_no_budget_is_made_of_a_configuration_that_nobody_knows() -> None:
-    assert wanted(status(record("a"))) == [RemoveRecoveryBudget()]
+def test_no_budget_is_applied_without_a_known_configuration() -> None:
+    assert budget_effects(status(record("a"))) == [RemoveRecoveryBudget()]
 
 
-def test_candidates_are_kept_while_their_attempt_lasts() -> None:
+def test_recovery_budget_exists_only_during_an_attempt() -> None:
     tried = attempt(candidate("a"))
     of = status(record("a"), record("r-a", attempt=1), configuration=configuration("a"), attempt=tried)
 
-    assert wanted(of) == [ApplyTrustedBudget(1), ApplyRecoveryBudget()]
-    assert wanted(of.model_copy(update={"attempt": None})) == [ApplyTrustedBudget(1), RemoveRecoveryBudget()]
+    assert budget_effects(of) == [ApplyTrustedBudget(1), ApplyRecoveryBudget()]
+    assert budget_effects(of.model_copy(update={"attempt": None})) == [ApplyTrustedBudget(1), RemoveRecoveryBudget()]
 
 
 @pytest.mark.parametrize(("joiners", "least"), [([], 0), (["j1"], 1), (["j1", "j2"], 1), (["j1", "j2", "j3", "j4"], 2)])
-def test_the_winner_counts_though_it_is_under_a_budget_of_its_own(joiners: list[str], least: int) -> None:
+def test_winner_counts_toward_the_majority_although_it_has_its_own_budget(joiners: list[str], least: int) -> None:
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("r-a", *joiners))
     nodes = [record("r-a", attempt=1, command=Command.RECOVER), *(record(j, attempt=1) for j in joiners)]
 
@@ -118,7 +118,7 @@ def test_no_node_is_evicted_while_the_configuration_changes(committed: str, pend
 
 @pytest.mark.parametrize("state", [Participation.SILENT, Participation.NO_PRIMARY])
 @pytest.mark.parametrize("ready", [True, False])
-def test_a_node_that_does_not_vote_leaves_no_room_for_an_eviction(state: Participation, ready: bool) -> None:
+def test_no_eviction_is_allowed_while_a_node_does_not_vote(state: Participation, ready: bool) -> None:
     of = status(*map(record, "abc"), configuration=configuration(*"abc"), quorum=quorum_without("c", state))
     pods = {name: pod(name, labels={labels.TRUSTED: "true"}, ready=ready or name != "c") for name in "abc"}
 

@@ -49,38 +49,38 @@ def test_a_primary_needs_a_majority_of_every_active_configuration() -> None:
     assert view(context(status(*ABC), answers=said)).primary == "a"
 
 
-def test_nodes_of_another_service_are_not_listened_to() -> None:
+def test_answers_from_another_service_are_ignored() -> None:
     said = quorum("a", "b", "c", key=NEW)
     assert not view(context(status(*ABC), answers=said)).answers
 
 
-def test_a_node_that_has_ended_is_not_listened_to() -> None:
+def test_answers_from_a_terminated_node_are_ignored() -> None:
     gone = record("a", ended=end())
     assert view(context(status(gone, *ABC[1:]), answers=quorum("a", "b", "c"))).primary is None
 
 
-def test_a_pass_views_a_service_anew_only_where_other_nodes_are_meant() -> None:
+def test_service_view_is_cached_until_the_live_nodes_change() -> None:
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
     assert view(ctx) is view(ctx)
     ctx.status.nodes[1].ended = end()
     assert view(ctx).answers.keys() == {"a", "c"}
 
 
-def test_open_takes_a_quorum_whose_application_answers() -> None:
+def test_service_is_open_only_if_the_application_is_ready_on_a_quorum() -> None:
     said = quorum("a", "b", "c")
     assert view(context(status(*ABC), answers=said)).is_open()
     said["b"], said["c"] = replace(said["b"], ready_app=False), replace(said["c"], ready_app=False)
     assert not view(context(status(*ABC), answers=said)).is_open()
 
 
-def test_a_service_that_only_says_it_is_open_is_not() -> None:
+def test_opening_is_not_recorded_while_the_application_is_not_ready() -> None:
     ctx = context(
         status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c", status="Open", ready_app=False)
     )
     assert updated_service(ctx, view(ctx)).opened_at is None
 
 
-def test_the_opening_is_noted_once() -> None:
+def test_opening_time_is_recorded_when_the_service_is_first_seen_open() -> None:
     ctx = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"), after=7)
     assert updated_service(ctx, view(ctx)).opened_at == at(7)
 
@@ -96,7 +96,7 @@ def test_the_committed_configuration_is_the_first_active_one() -> None:
     assert kept.pending == [configuration("a", "b", "c", "d").nodes]
 
 
-def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgotten() -> None:
+def test_pending_configurations_accumulate_while_there_is_no_primary() -> None:
     known = configuration("a", "b", "c", pending=["abcd"])
     said = {
         "a": answers("a", configs=[config("a", "b", "c"), config("a", "e", seqno=30)]),
@@ -111,13 +111,13 @@ def test_without_a_primary_what_any_node_has_heard_of_is_added_and_nothing_forgo
     )
 
 
-def test_a_primary_that_lags_behind_what_is_known_changes_nothing() -> None:
+def test_older_configuration_from_a_lagging_primary_is_ignored() -> None:
     known = configuration("a", "b", "c", seqno=50)
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
     assert updated_configuration(known, view(ctx), ctx.now) == known
 
 
-def test_the_same_configuration_seen_again_is_the_same() -> None:
+def test_unchanged_configuration_keeps_its_timestamp() -> None:
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"), after=60)
     assert updated_configuration(configuration("a", "b", "c"), view(ctx), ctx.now) == configuration("a", "b", "c")
 
@@ -133,26 +133,26 @@ def high_water_mark(tx_id: str, key: str = OLD) -> HighWaterMark:
     return HighWaterMark(tx_id=tx_id, service=key, seen_at=at(0))
 
 
-def test_the_mark_rises_view_first_and_never_falls() -> None:
+def test_high_water_mark_compares_views_first_and_never_decreases() -> None:
     assert mark_after(None, commit="2.20") == "2.20"
     assert mark_after(high_water_mark("2.99"), commit="4.60") == "4.60"
     assert mark_after(high_water_mark("4.60"), commit="2.99") == "4.60"
 
 
-def test_the_mark_starts_anew_with_another_service() -> None:
+def test_high_water_mark_is_reset_for_a_new_service() -> None:
     assert mark_after(high_water_mark("9.999", key=NEW), commit="2.20") == "2.20"
 
 
-def test_the_mark_of_a_busy_service_is_not_written_at_every_pass() -> None:
+def test_high_water_mark_updates_are_rate_limited() -> None:
     assert mark_after(high_water_mark("2.20"), commit="2.21", after=1) == "2.20"
     assert mark_after(high_water_mark("2.20"), commit="2.21", after=6) == "2.21"
 
 
-def test_in_trouble_the_mark_is_written_at_once() -> None:
+def test_high_water_mark_is_updated_immediately_without_a_primary() -> None:
     assert mark_after(high_water_mark("2.20"), commit="2.21", after=1, primary=False) == "2.21"
 
 
-def test_what_was_heard_before_all_witnesses_ended_counts() -> None:
+def test_previously_observed_commit_of_the_same_service_raises_the_high_water_mark() -> None:
     heard = high_water_mark("2.30")
     ctx = context(status(*ABC, high_water_mark=high_water_mark("2.20")), committed=heard, after=60)
     mark = updated_high_water_mark(ctx, view(ctx))
@@ -164,7 +164,7 @@ def test_what_was_heard_before_all_witnesses_ended_counts() -> None:
     assert updated_high_water_mark(other, view(other)) == high_water_mark("2.20")
 
 
-def test_there_is_no_mark_before_the_service_was_seen_open() -> None:
+def test_no_high_water_mark_is_recorded_before_the_opening() -> None:
     ctx = context(status(*ABC, service=service(opened_at=None)), answers=quorum("a", "b", "c"))
     assert updated_high_water_mark(ctx, view(ctx)) is None
 
@@ -182,17 +182,17 @@ def test_a_joiners_volume_holds_the_ledger_once_it_is_trusted() -> None:
     assert lineage_after({}, []) == [3]
 
 
-def test_a_good_copy_is_kept_until_the_joiner_on_top_of_it_has_caught_up() -> None:
+def test_existing_lineage_is_kept_until_the_joiner_has_caught_up() -> None:
     assert lineage_after({}, [0]) == [0]
     assert lineage_after({"joined_at": at(5)}, [0]) == [3]
 
 
-def test_the_ledger_of_an_earlier_service_is_no_copy_of_this_one() -> None:
+def test_lineage_of_an_earlier_service_is_replaced_once_the_joiner_is_trusted() -> None:
     assert lineage_after({}, [0], service_of_volume=NEW) == [3]
 
 
-def test_so_does_that_of_one_whose_trust_is_under_way() -> None:
-    # It may have acknowledged what was committed by the configuration that nobody has seen committed.
+def test_joiner_in_a_pending_configuration_sets_the_lineage_of_its_volume() -> None:
+    # It may have acknowledged commits under a configuration whose own commit was never observed.
     under_way = configuration("a", "b", pending=[("a", "b", "c")])
     ctx = context(status(*ABC[:2], record("c", generation=3), configuration=under_way))
     ctx.status.volumes = [volume("v-c", [])]
@@ -206,14 +206,14 @@ def test_a_node_that_is_not_trusted_changes_no_lineage() -> None:
     assert updated_volumes(ctx.status)[0].lineage == [0]
 
 
-def test_before_the_opening_no_volume_counts() -> None:
+def test_no_lineage_is_recorded_before_the_opening() -> None:
     ctx = context(status(*ABC, configuration=configuration("a", "b", "c"), service=ServiceStatus(public_key=OLD)))
     ctx.status.volumes = [volume("v-a", [])]
     assert updated_volumes(ctx.status)[0].lineage == []
 
 
-def possibly(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:
-    """Joiners that may have been trusted since a, b and c were the configuration; a has ended."""
+def possibly_trusted_joiners(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:
+    """Return the joiners that may have been trusted since the configuration was a, b and c. Node a has terminated."""
     joiners = [
         record("d"),
         record("e", ended=end()),
@@ -230,15 +230,15 @@ def possibly(said: dict[str, NodeAnswers], **fields: Any) -> frozenset[str]:
 SURVIVORS = {name: answers(name, configs=[config("a", "b", "c")]) for name in "bc"}
 
 
-def test_living_joiners_may_have_been_trusted_since() -> None:
-    # e has ended, f has no pod yet, h has no machine.
-    assert possibly({}) == {node_id("d"), "g"}
+def test_live_scheduled_joiners_count_as_possibly_trusted() -> None:
+    # e has terminated, f has no pod yet, and h is not scheduled.
+    assert possibly_trusted_joiners({}) == {node_id("d"), "g"}
 
 
-def test_unless_all_that_live_answer_and_none_names_one() -> None:
+def test_no_joiner_is_possibly_trusted_if_all_live_nodes_respond_and_none_lists_one() -> None:
     outside = {name: pending(name) for name in "dg"}
-    assert possibly({**SURVIVORS, **outside}) == frozenset()
-    assert possibly({"b": SURVIVORS["b"], **outside}), "c may know better"
-    assert possibly({**SURVIVORS, "d": outside["d"]}), "g may be part of it"
+    assert possibly_trusted_joiners({**SURVIVORS, **outside}) == frozenset()
+    assert possibly_trusted_joiners({"b": SURVIVORS["b"], **outside}), "c may know better"
+    assert possibly_trusted_joiners({**SURVIVORS, "d": outside["d"]}), "g may be part of it"
     named = answers("c", configs=[config("a", "b", "c"), config("a", "b", "c", "d", seqno=30)])
-    assert possibly({**SURVIVORS, **outside, "c": named})
+    assert possibly_trusted_joiners({**SURVIVORS, **outside, "c": named})

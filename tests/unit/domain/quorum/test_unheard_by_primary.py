@@ -1,4 +1,4 @@
-"""Nodes that answer the operator, and that their primary does not hear."""
+"""Nodes that respond to the operator, but whose acknowledgements do not reach the primary."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ from unit.domain.presentation.summaries import Summary, summarize
 NODES = tuple(record(n, joined_at=at(0), command=Command.START if n == "a" else Command.JOIN) for n in "abc")
 
 
-def heard(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
-    """What is said where `a` leads, and has heard of `c` so many milliseconds ago."""
+def with_ack_age(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
+    """Return answers in which the primary `a` last received an acknowledgement from `c` `after_ms` ago."""
     said = {**quorum("a", "b", members="abc"), "c": answers("c", configs=[config(*"abc")]), **others}
     leader = said["a"]
     assert leader.consensus is not None
@@ -51,21 +51,23 @@ def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: An
 @pytest.mark.parametrize(
     ("of", "said", "names"),
     [
-        (status(*NODES), heard(45_000), ["c"]),
-        (status(*NODES), heard(29_000), []),
-        (status(*NODES), heard(45_000, c=NodeAnswers()), []),
-        (status(*NODES[:2], record("c", ended=end())), heard(45_000), []),
+        (status(*NODES), with_ack_age(45_000), ["c"]),
+        (status(*NODES), with_ack_age(29_000), []),
+        (status(*NODES), with_ack_age(45_000, c=NodeAnswers()), []),
+        (status(*NODES[:2], record("c", ended=end())), with_ack_age(45_000), []),
         (status(*NODES), {"b": answers("b", configs=[config(*"abc")])}, []),
     ],
     ids=["it is", "not for long", "the operator does not hear it either", "it has ended", "no primary"],
 )
-def test_who_is_apart(of: NetworkStatus, said: dict[str, NodeAnswers], names: list[str]) -> None:
+def test_responding_node_without_recent_acknowledgements_is_listed_as_unheard(
+    of: NetworkStatus, said: dict[str, NodeAnswers], names: list[str]
+) -> None:
     ctx = context_with(of, said)
     assert [one.name for one in nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes)] == names
 
 
-def test_one_that_is_no_part_of_the_service_any_more_is_not() -> None:
-    said = heard(45_000)
+def test_node_outside_the_configuration_is_not_listed_as_unheard() -> None:
+    said = with_ack_age(45_000)
     for name in "ab":
         one = said[name]
         assert one.consensus is not None
@@ -74,11 +76,11 @@ def test_one_that_is_no_part_of_the_service_any_more_is_not() -> None:
     assert nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes) == []
 
 
-def test_it_is_in_the_evidence_and_the_next_step(wording) -> None:
+def test_unheard_node_appears_in_the_evidence_and_the_next_step(wording) -> None:
     of = status(*NODES, configuration=configuration(*"abc"))
-    first = context_with(of, heard(0))
+    first = context_with(of, with_ack_age(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
-    ctx = context_with(first.status, heard(45_000), after=60)
+    ctx = context_with(first.status, with_ack_age(45_000), after=60)
     service_view = view(ctx)
     ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
     assert ctx.status.quorum.verdict is Verdict.DEGRADED
@@ -92,13 +94,13 @@ def test_it_is_in_the_evidence_and_the_next_step(wording) -> None:
     assert summary.next_step == wording
 
 
-def test_one_that_is_heard_and_follows_nobody_may_be_replaced(wording) -> None:
-    """So real CCF 7.0.0-dev7 leaves a backup after a partition: it refuses what the primary sends, for ever."""
+def test_replacement_is_suggested_for_a_connected_node_that_follows_no_primary(wording) -> None:
+    """In CCF 7.0.0-dev7, a partition can leave a backup that permanently rejects the primary's messages."""
     of = status(*NODES, configuration=configuration(*"abc"))
-    first = context_with(of, heard(0))
+    first = context_with(of, with_ack_age(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
     for after, told in ((20, ""), (60, "kubectl -n")):
-        ctx = context_with(first.status, heard(0), after=after)
+        ctx = context_with(first.status, with_ack_age(0), after=after)
         service_view = view(ctx)
         ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
         summary = summarize(ctx, service_view, None, MembershipChanges())
@@ -108,11 +110,11 @@ def test_one_that_is_heard_and_follows_nobody_may_be_replaced(wording) -> None:
     assert summary.next_step == wording
 
 
-def test_a_joiner_that_was_trusted_and_never_heard_is_not_told_as_starting(wording) -> None:
+def test_unheard_trusted_joiner_is_reported_as_a_network_problem(wording) -> None:
     joiner = NODES[2].model_copy(update={"joined_at": None})
     unopened = service(opened_at=None, status="Opening")
     of = status(*NODES[:2], joiner, service=unopened, quorum=QuorumStatus(verdict=Verdict.HEALTHY))
-    ctx = context_with(of, heard(45_000))
+    ctx = context_with(of, with_ack_age(45_000))
     summary: Summary = summarize(ctx, view(ctx), None, MembershipChanges())
     assert summary.message == wording
     assert "8081" in summary.next_step

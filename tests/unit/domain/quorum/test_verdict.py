@@ -16,7 +16,7 @@ ALIVE = (record("a", command=Command.START), record("b"), record("c"))
 TWO_GONE = (record("a", ended=end()), record("b", ended=end(TerminationEvidence.OUT_OF_SERVICE)), record("c"))
 
 
-def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Draft:
+def reconcile(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Draft:
     ctx = context(of, answers=said, after=after)
     service_view = view(ctx)
     quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
@@ -26,41 +26,41 @@ def after_pass(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0
 
 
 def verdict(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Verdict:
-    return after_pass(of, said, after).status.quorum.verdict
+    return reconcile(of, said, after).status.quorum.verdict
 
 
-def test_healthy_is_a_leader_with_all() -> None:
+def test_verdict_is_healthy_when_all_nodes_follow_the_primary() -> None:
     assert verdict(status(*ALIVE, configuration=ABC), quorum("a", "b", "c")) is Verdict.HEALTHY
 
 
-def test_an_end_degrades_at_once() -> None:
+def test_terminated_node_degrades_the_verdict_immediately() -> None:
     of = status(*ALIVE[:2], record("c", ended=end()), configuration=ABC)
     assert verdict(of, quorum("a", "b", members="abc")) is Verdict.DEGRADED
 
 
-def test_one_missed_answer_of_a_minority_degrades_nothing() -> None:
-    ctx = after_pass(status(*ALIVE, configuration=ABC), quorum("a", "b", "c"))
-    ctx = after_pass(ctx.status, quorum("a", "b", members="abc"), after=5)
+def test_unresponsive_minority_degrades_the_verdict_only_after_a_delay() -> None:
+    ctx = reconcile(status(*ALIVE, configuration=ABC), quorum("a", "b", "c"))
+    ctx = reconcile(ctx.status, quorum("a", "b", members="abc"), after=5)
     assert ctx.status.quorum.verdict is Verdict.HEALTHY
-    ctx = after_pass(ctx.status, quorum("a", "b", members="abc"), after=40)
+    ctx = reconcile(ctx.status, quorum("a", "b", members="abc"), after=40)
     assert ctx.status.quorum.verdict is Verdict.DEGRADED
-    ctx = after_pass(ctx.status, quorum("a", "b", "c"), after=45)
+    ctx = reconcile(ctx.status, quorum("a", "b", "c"), after=45)
     assert ctx.status.quorum.verdict is Verdict.HEALTHY
 
 
-def test_silence_is_announced_after_the_window_and_proves_nothing() -> None:
-    ctx = after_pass(status(*ALIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY)), {})
+def test_unresponsive_service_becomes_suspected_after_a_delay_but_never_lost() -> None:
+    ctx = reconcile(status(*ALIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY)), {})
     assert ctx.status.quorum.verdict is Verdict.HEALTHY
     assert ctx.status.quorum.unseen_since == at(0)
-    ctx = after_pass(ctx.status, {}, after=29)
+    ctx = reconcile(ctx.status, {}, after=29)
     assert ctx.status.quorum.verdict is Verdict.HEALTHY
-    ctx = after_pass(ctx.status, {}, after=31)
+    ctx = reconcile(ctx.status, {}, after=31)
     assert ctx.status.quorum.verdict is Verdict.SUSPECTED
-    assert after_pass(ctx.status, {}, after=10**6).status.quorum.verdict is Verdict.SUSPECTED
+    assert reconcile(ctx.status, {}, after=10**6).status.quorum.verdict is Verdict.SUSPECTED
 
 
-def test_a_majority_of_proven_ends_is_a_loss_at_once(wording) -> None:
-    ctx = after_pass(status(*TWO_GONE, configuration=ABC), {})
+def test_terminated_majority_is_lost_immediately(wording) -> None:
+    ctx = reconcile(status(*TWO_GONE, configuration=ABC), {})
     assert ctx.status.quorum.verdict is Verdict.LOST
     evidence = ctx.status.quorum.evidence
     assert [e.state for e in evidence] == [Participation.ENDED, Participation.ENDED, Participation.SILENT]
@@ -77,40 +77,40 @@ def test_a_majority_of_proven_ends_is_a_loss_at_once(wording) -> None:
     ],
     ids=["a configuration that can still form a majority", "a living primary"],
 )
-def test_a_survivor_can_veto(survivor: NodeAnswers) -> None:
+def test_survivor_with_a_viable_configuration_or_live_primary_vetoes_the_loss(survivor: NodeAnswers) -> None:
     of = status(*TWO_GONE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.SUSPECTED, unseen_since=at(0)))
     assert verdict(of, {"c": survivor}, after=60) is Verdict.SUSPECTED
 
 
-def test_a_survivor_that_leads_what_is_lost_is_merely_late() -> None:
+def test_stale_primary_of_a_lost_configuration_does_not_veto_the_loss() -> None:
     of = status(*TWO_GONE, configuration=ABC)
     assert verdict(of, {"c": answers("c", configs=[config(*"abc")], primary="c")}) is Verdict.LOST
 
 
-def test_a_survivor_can_never_prove() -> None:
+def test_survivor_without_a_primary_does_not_prove_the_loss() -> None:
     of = status(*ALIVE[:2], record("c", ended=end()), configuration=ABC)
     assert verdict(of, {"a": answers("a", configs=[config(*"abc")])}, after=60) is not Verdict.LOST
 
 
-def test_what_was_seen_before_keeps_its_time_and_a_settled_verdict_says_nothing_twice() -> None:
-    first = after_pass(status(*TWO_GONE, configuration=ABC), {})
-    second = after_pass(first.status, {}, after=100)
+def test_unchanged_verdict_keeps_its_timestamps_and_emits_no_new_event() -> None:
+    first = reconcile(status(*TWO_GONE, configuration=ABC), {})
+    second = reconcile(first.status, {}, after=100)
     assert second.status.quorum == first.status.quorum
     assert any(isinstance(e, PublishEvent) for e in first.effects)
     assert not second.effects
 
 
-def test_a_joiner_that_has_answered_but_is_not_in_yet_is_no_silent_node(wording) -> None:
+def test_responding_joiner_is_reported_as_not_joined(wording) -> None:
     of = status(*ALIVE, configuration=ABC)
     said = quorum("a", "b", members="abc")
     said["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
-    evidence = after_pass(of, said).status.quorum.evidence
+    evidence = reconcile(of, said).status.quorum.evidence
     [joiner] = [e for e in evidence if e.node == "c"]
     assert joiner.state is Participation.NOT_JOINED
     assert joiner.observation == wording
 
 
-MUTED = tuple(
+UNRESPONSIVE = tuple(
     one.model_copy(
         update={
             "silence": Silence(
@@ -122,9 +122,9 @@ MUTED = tuple(
 )
 
 
-def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause(wording) -> None:
-    of = status(*MUTED, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0)))
-    told = after_pass(of, {}, after=31).status.quorum
+def test_unresponsive_nodes_are_reported_with_the_cause(wording) -> None:
+    of = status(*UNRESPONSIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0)))
+    told = reconcile(of, {}, after=31).status.quorum
     assert told.verdict is Verdict.SUSPECTED
     assert [one.node for one in told.evidence] == ["a", "b", "c"]
     for one in told.evidence:
@@ -134,24 +134,24 @@ def test_nodes_that_run_and_do_not_answer_are_told_with_the_cause(wording) -> No
     assert told.message == wording
 
 
-def test_a_cause_that_is_found_out_later_does_not_make_a_silence_a_new_one(wording) -> None:
+def test_cause_found_later_does_not_reset_the_evidence_timestamp(wording) -> None:
     said = quorum("a", "b", members="abc")
-    first = after_pass(status(*ALIVE, configuration=ABC), said)
+    first = reconcile(status(*ALIVE, configuration=ABC), said)
     assert {one.at for one in first.status.quorum.evidence} == {at(0)}
-    known = first.status.model_copy(update={"nodes": [*ALIVE[:2], MUTED[2]]})
-    told = after_pass(known, said, after=31).status.quorum
+    known = first.status.model_copy(update={"nodes": [*ALIVE[:2], UNRESPONSIVE[2]]})
+    told = reconcile(known, said, after=31).status.quorum
     assert told.verdict is Verdict.DEGRADED
     assert [one.node for one in told.evidence if one.detail] == ["c"]
     assert told.message == wording
     assert {one.at for one in told.evidence} == {at(0)}
 
 
-def test_nothing_is_lost_while_no_configuration_is_known() -> None:
+def test_loss_is_not_proven_without_a_known_configuration() -> None:
     assert verdict(status(*TWO_GONE, configuration=None), {}, after=60) is not Verdict.LOST
 
 
-def test_many_joiners_are_weighed_in_no_time() -> None:
-    # Every subset of them may have been trusted: 2^40 configurations, of which the one with all of them decides.
+def test_forty_joiners_are_judged_without_enumerating_their_subsets() -> None:
+    # Any subset may have been trusted. Of these 2^40 configurations, the one with all joiners decides.
     joiners = [record(f"j{n}") for n in range(40)]
     of = status(*TWO_GONE, *joiners, configuration=ABC)
     assert verdict(of, {}) is not Verdict.LOST

@@ -38,8 +38,8 @@ def unfenced(name: str) -> Attempt:
     return found
 
 
-def half_way() -> World:
-    """All nodes have ended, and the candidates are planned but do not run yet."""
+def with_planned_candidates() -> World:
+    """Return a world in which all nodes have terminated, and the candidates are planned but not yet running."""
     world = World().running()
     world.kill(*world.living())
     for _ in range(10):
@@ -50,9 +50,9 @@ def half_way() -> World:
     raise AssertionError(world.status.message)
 
 
-def test_what_is_recovered_from_another_claim_of_the_name_is_no_result(wording) -> None:
-    """A pod takes whichever claim bears the name by the time it is placed."""
-    world = half_way()
+def test_candidate_on_a_replaced_pvc_with_the_same_name_is_unreachable(wording) -> None:
+    """A pod mounts whichever PVC has the name when the pod is scheduled."""
+    world = with_planned_candidates()
     attempt = world.status.attempt
     assert attempt is not None
     volume = attempt.candidates[0].volume
@@ -75,10 +75,10 @@ def test_what_is_recovered_from_another_claim_of_the_name_is_no_result(wording) 
         pytest.param(None, 1, [], id="it has failed without"),
     ],
 )
-def test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without(
+def test_candidate_that_fails_with_a_snapshot_is_retried_without_it(
     snapshot: int | None, exit_code: int, next_ones: list[int | None]
 ) -> None:
-    """`next_ones`: the least snapshot that each further node on its volume may start from."""
+    """`next_ones` holds the minimum snapshot seqno of each later node on the volume."""
     ended = end().model_copy(update={"exit_code": exit_code})
     failed = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=ended)
     running = attempt(candidate("a", snapshot=snapshot, aborts=ABORTS - 1), timeline=Timeline(proven_at=START))
@@ -90,30 +90,32 @@ def test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without(
     assert [it.history.least_snapshot for it in known.nodes if it.history is not None] == next_ones
 
 
-# Who runs is heard before anything begins
+# Running nodes can respond before an attempt begins
 
 AWAITED = NodeAnswers(awaited=True)
-TOLD = NodeAnswers(reached=True, node_id=node_id("c"), awaited=True)
+PARTIAL_ANSWER = NodeAnswers(reached=True, node_id=node_id("c"), awaited=True)
 
 
-def begins(said: NodeAnswers | None, **of: Any) -> bool:
-    """Whether an attempt begins where two of three nodes have ended, and this is what the third says."""
+def attempt_begins(said: NodeAnswers | None, **of: Any) -> bool:
+    """Return whether an attempt begins if two of three nodes have terminated and the third gives this answer."""
     known = status(*(record(n, ended=end()) for n in "ab"), record("c", **of))
     known.configuration = configuration("a", "b", "c")
     answers_of = {"c": said} if said is not None else {}
     return decide(observation(known, answers=answers_of)).status.attempt is not None
 
 
-def test_an_attempt_begins_only_when_who_runs_has_had_its_full_time_to_contradict() -> None:
-    assert not begins(AWAITED)
-    assert not begins(TOLD), "it has not said who leads"
-    assert begins(replace(AWAITED, awaited=False)), "it is silent"
-    assert begins(None), "there is nobody to ask"
-    assert begins(replace(answers("c", configs=[config("a", "b", "c")]), awaited=True)), "it has said all that matters"
-    assert begins(AWAITED, ended=end()), "it has ended"
+def test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out() -> None:
+    assert not attempt_begins(AWAITED)
+    assert not attempt_begins(PARTIAL_ANSWER), "it has not said who leads"
+    assert attempt_begins(replace(AWAITED, awaited=False)), "it is silent"
+    assert attempt_begins(None), "there is nobody to ask"
+    assert attempt_begins(replace(answers("c", configs=[config("a", "b", "c")]), awaited=True)), (
+        "it has said all that matters"
+    )
+    assert attempt_begins(AWAITED, ended=end()), "it has ended"
 
 
-def test_a_volume_is_not_done_without_whose_node_may_yet_be_heard() -> None:
+def test_volume_is_not_skipped_while_a_response_from_its_node_is_awaited() -> None:
     running = record("s", volume="v-s")
     of = unfenced("s")
     for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):

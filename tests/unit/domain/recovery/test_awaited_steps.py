@@ -18,7 +18,9 @@ from unit.domain.given import NEW, context, quorum, record, status, view
 WAITING = "WaitingForRecoveryShares"
 
 
-def led(*names: str, status: str = WAITING, state: str = "PartOfNetwork", **fields: object) -> dict[str, NodeAnswers]:
+def recovering_answers(
+    *names: str, status: str = WAITING, state: str = "PartOfNetwork", **fields: object
+) -> dict[str, NodeAnswers]:
     known = {"key": NEW, "view": 5, "commit": "5.40"}
     return quorum(*names, status=status, state=state, **{**known, **fields})  # type: ignore[arg-type]
 
@@ -27,8 +29,8 @@ def service_view(answers: dict[str, NodeAnswers]) -> ServiceView:
     return view(context(status(*map(record, answers)), answers=answers), NEW)
 
 
-def other(answers: dict[str, NodeAnswers], name: str, state: str, **fields: Any) -> dict[str, NodeAnswers]:
-    """The same, but one node is in another state."""
+def with_state(answers: dict[str, NodeAnswers], name: str, state: str, **fields: Any) -> dict[str, NodeAnswers]:
+    """Return a copy of the answers in which one node has a different state."""
     said = answers[name]
     assert said.state is not None
     return {**answers, name: replace(said, state=replace(said.state, state=state, **fields))}
@@ -46,23 +48,26 @@ def other(answers: dict[str, NodeAnswers], name: str, state: str, **fields: Any)
         ("Open", "ReadingPrivateLedger", AwaitedStep.OPENING),
     ],
 )
-def test_by_the_state_of_the_primary(status: str, state: str, awaited: AwaitedStep) -> None:
-    assert awaited_step(service_view(led("a", "b", status=status, state=state))) is awaited
+def test_awaited_step_follows_the_state_of_the_primary(status: str, state: str, awaited: AwaitedStep) -> None:
+    assert awaited_step(service_view(recovering_answers("a", "b", status=status, state=state))) is awaited
 
 
-def test_a_backup_in_another_state_does_not_change_what_the_primary_takes() -> None:
-    behind = other(led("a", "b", "c", state="PartOfPublicNetwork"), "b", "ReadingPrivateLedger")
+def test_shares_are_awaited_even_if_a_backup_is_decrypting() -> None:
+    behind = with_state(recovering_answers("a", "b", "c", state="PartOfPublicNetwork"), "b", "ReadingPrivateLedger")
     assert awaited_step(service_view(behind)) is AwaitedStep.RECOVERY_SHARES
 
 
-def test_it_is_no_dead_end_while_a_backup_is_still_reading() -> None:
-    # It may be the primary when it is done, and opens the service then.
-    assert awaited_step(service_view(other(led("a", "b", "c"), "c", "ReadingPrivateLedger"))) is AwaitedStep.DECRYPTING
+def test_decrypting_backup_rules_out_a_dead_end() -> None:
+    # If it is the primary when it finishes, it opens the service.
+    assert (
+        awaited_step(service_view(with_state(recovering_answers("a", "b", "c"), "c", "ReadingPrivateLedger")))
+        is AwaitedStep.DECRYPTING
+    )
 
 
-def test_nor_before_the_primary_has_committed_in_its_own_view() -> None:
-    # An opening that the dead primary had committed may still come to light.
-    assert awaited_step(service_view(led("a", "b", commit="4.40"))) is AwaitedStep.OPENING
+def test_dead_end_requires_a_commit_in_the_view_of_the_primary() -> None:
+    # The failed primary may have committed an opening that is not visible yet.
+    assert awaited_step(service_view(recovering_answers("a", "b", commit="4.40"))) is AwaitedStep.OPENING
 
 
 @pytest.mark.parametrize(
@@ -75,35 +80,37 @@ def test_nor_before_the_primary_has_committed_in_its_own_view() -> None:
         ("ccf-7.0.22", AwaitedStep.OPENING),
     ],
 )
-def test_nor_where_the_next_primary_opens_the_service_itself(version: str | None, awaited: AwaitedStep) -> None:
-    answers = {name: replace(said, version=version) for name, said in led("a", "b").items()}
+def test_no_dead_end_in_versions_whose_next_primary_opens_the_service(
+    version: str | None, awaited: AwaitedStep
+) -> None:
+    answers = {name: replace(said, version=version) for name, said in recovering_answers("a", "b").items()}
     assert awaited_step(service_view(answers)) is awaited
 
 
-def test_without_a_primary_nothing_is_said() -> None:
-    alone = {"a": led("a", "b", "c")["a"]}
+def test_no_step_is_awaited_without_a_primary() -> None:
+    alone = {"a": recovering_answers("a", "b", "c")["a"]}
     assert awaited_step(service_view(alone)) is None
 
 
-def test_progress_is_that_of_the_node_farthest_behind() -> None:
-    both = led("a", "b", state="ReadingPrivateLedger")
-    both = other(both, "a", "ReadingPrivateLedger", last_recovered_seqno=90, recovery_target_seqno=100)
-    both = other(both, "b", "ReadingPrivateLedger", last_recovered_seqno=30, recovery_target_seqno=100)
+def test_decryption_progress_is_that_of_the_slowest_node() -> None:
+    both = recovering_answers("a", "b", state="ReadingPrivateLedger")
+    both = with_state(both, "a", "ReadingPrivateLedger", last_recovered_seqno=90, recovery_target_seqno=100)
+    both = with_state(both, "b", "ReadingPrivateLedger", last_recovered_seqno=30, recovery_target_seqno=100)
     assert decryption_progress(service_view(both)) == DecryptionProgress(30, 100)
 
 
-def test_nobody_reading_means_no_progress() -> None:
-    assert decryption_progress(service_view(led("a", "b"))) is None
-    assert decryption_progress(service_view(led("a", "b", state="ReadingPrivateLedger"))) is None, (
+def test_decryption_progress_is_unknown_if_no_node_reports_it() -> None:
+    assert decryption_progress(service_view(recovering_answers("a", "b"))) is None
+    assert decryption_progress(service_view(recovering_answers("a", "b", state="ReadingPrivateLedger"))) is None, (
         "they do not say how far they are"
     )
 
 
 def test_a_voter_that_may_still_be_decrypting_rules_out_a_dead_end():
-    stuck = led("a", "b", "c")
+    stuck = recovering_answers("a", "b", "c")
     assert awaited_step(service_view(stuck)) is AwaitedStep.DEAD_END
     for said in (
-        other(stuck, "c", "Hibernating"),
+        with_state(stuck, "c", "Hibernating"),
         {**stuck, "c": replace(stuck["c"], state=None)},
     ):
         assert awaited_step(service_view(said)) is AwaitedStep.DECRYPTING

@@ -1,4 +1,4 @@
-"""No candidate has recovered before its ledger is compared, and none depends on its comparer."""
+"""A candidate counts as recovered only after its ledger is compared. A failed comparer only causes a retry."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ COMPARER = "r-a-compare"
 STAGED = ContainerView(terminated=Terminated(0, message=stage_message("2.20", uncomparedBytes=1000)))
 UNCOMPARED = survey("2.20").model_copy(update={"uncompared_bytes": 1000, "service_key": OLD})
 REFUSED = RefusedEffect(CompareLedger("r-a"), ObstacleSource.API_SERVER, "Pod r-a", "Forbidden", "no", START)
-RUNS = ContainerView(running=True)
+RUNNING = ContainerView(running=True)
 
 
 def comparer(scanner: ContainerView, **fields: Any) -> PodView:
@@ -57,7 +57,7 @@ def replayed(
     stop: StopReason | None = None,
     **fields: Any,
 ) -> Draft:
-    """The candidate of the volume `v-a` says that it has made a service at `created`; None: it says nothing."""
+    """Return a draft in which the candidate on `v-a` reports a service created at `created` (None: no response)."""
     node = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, state="Running", stop=stop)
     recovery: dict[str, Any] = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
     said = {"r-a": answers("r-a", **recovery, previous=OLD, created=created)} if created is not None else {}
@@ -78,15 +78,17 @@ def gathered(ctx: Draft) -> Candidate:
         pytest.param([], {}, id="not made yet"),
         pytest.param([], {"refusals": (REFUSED,), "after": 9}, id="just refused"),
         pytest.param([comparer(ContainerView(), unschedulable="full")], {"after": 9}, id="just without room"),
-        pytest.param([comparer(RUNS)], {"after": 7200, "read": {COMPARER: ReadProgress(5, 1000)}}, id="reads for long"),
+        pytest.param(
+            [comparer(RUNNING)], {"after": 7200, "read": {COMPARER: ReadProgress(5, 1000)}}, id="reads for long"
+        ),
         pytest.param([comparer(ended_container(0), owner_uid="another")], {}, id="not ours"),
     ],
 )
-def test_it_has_no_result_before_its_comparer_has_ended(beside: list[PodView], known: dict[str, Any]) -> None:
+def test_candidate_has_no_result_until_its_comparer_finishes(beside: list[PodView], known: dict[str, Any]) -> None:
     assert gathered(replayed(*beside, **known)).result is None
 
 
-def test_it_has_recovered_once_its_comparer_has_ended_well() -> None:
+def test_candidate_is_recovered_once_its_comparer_succeeds() -> None:
     found = gathered(replayed(comparer(ended_container(0)), after=3))
     assert (found.result, found.compared_at) == (CandidateResult.RECOVERED, at(3))
 
@@ -100,16 +102,16 @@ STALLED = candidate("a", survey=UNCOMPARED, compared=StageProgress(done=5, total
         ([comparer(ended_container(1, message="ledger_1-9 is not what it was"))], {}, "ledger_1-9 is not what it was"),
         ([comparer(ended_container(137))], {}, "137"),
         ([comparer(ContainerView(), phase="Failed")], {}, ""),
-        ([comparer(RUNS, deleting=True)], {}, ""),
+        ([comparer(RUNNING, deleting=True)], {}, ""),
         ([comparer(ContainerView(), unschedulable="full")], {"after": 11}, ""),
         ([comparer(ContainerView())], {"after": 601}, ""),
-        ([comparer(RUNS)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, ""),
+        ([comparer(RUNNING)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, ""),
         ([], {"refusals": (REFUSED,), "after": 10}, "Forbidden"),
-        ([comparer(RUNS)], {"created": "4.11"}, "2.10"),
+        ([comparer(RUNNING)], {"created": "4.11"}, "2.10"),
     ],
     ids=["differs", "killed", "evicted", "deleted", "unschedulable", "not started", "stalled", "refused", "other TxID"],
 )
-def test_else_another_node_follows_that_compares_all_first(
+def test_failed_comparison_retries_the_candidate_with_a_full_comparison_before_the_start(
     beside: list[PodView], known: dict[str, Any], data: str, wording
 ) -> None:
     found = gathered(ctx := replayed(*beside, **known))
@@ -119,28 +121,26 @@ def test_else_another_node_follows_that_compares_all_first(
     assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, found).compare_ms is None
 
 
-def test_what_that_node_finds_damaged_is() -> None:
+def test_short_recovery_after_a_full_comparison_is_damage() -> None:
     again = candidate("a", survey=UNCOMPARED, compares_first=True)
     assert gathered(replayed(of=again, created="4.11")).result is CandidateResult.DAMAGED
 
 
-def test_a_node_that_misses_an_answer_while_its_comparer_reads_on_is_not_late() -> None:
-    reading = replayed(comparer(RUNS), created=None, after=7200, read={COMPARER: ReadProgress(5, 1000)})
+def test_unresponsive_candidate_does_not_time_out_while_its_comparer_makes_progress() -> None:
+    reading = replayed(comparer(RUNNING), created=None, after=7200, read={COMPARER: ReadProgress(5, 1000)})
     reading.attempt.candidates[0].started_at = START
     assert gathered(reading).result is None
 
 
 @pytest.mark.parametrize(("compared_at", "is_surpassed"), [(None, False), (START, True)])
-def test_the_choice_waits_for_the_comparison_of_a_ledger_that_is_no_longer(
-    compared_at: object, is_surpassed: bool
-) -> None:
+def test_choice_waits_for_the_comparison_of_a_ledger_of_equal_length(compared_at: object, is_surpassed: bool) -> None:
     slow = candidate("b", survey=UNCOMPARED, stage=CandidateStage.READING, compared_at=compared_at)
     assert bool(surpassed_candidates(attempt(recovered("a", "2.20"), slow))) is is_surpassed
 
 
-def test_one_comparer_is_made() -> None:
+def test_comparer_is_created_once() -> None:
     assert list(comparer_changes(replayed())) == [CompareLedger("r-a")]
-    assert list(comparer_changes(replayed(comparer(RUNS)))) == []
+    assert list(comparer_changes(replayed(comparer(RUNNING)))) == []
 
 
 @pytest.mark.parametrize(
@@ -149,13 +149,13 @@ def test_one_comparer_is_made() -> None:
         pytest.param({"of": candidate("a", survey=survey("2.20"))}, id="stage has compared all"),
         pytest.param({"of": candidate("a", survey=UNCOMPARED, compared_at=START)}, id="done"),
         pytest.param({"of": candidate("a", survey=UNCOMPARED, result="Excluded")}, id="excluded"),
-        pytest.param({"stage": RUNS}, id="the survey is of an earlier node"),
+        pytest.param({"stage": RUNNING}, id="the survey is of an earlier node"),
         pytest.param({"stop": StopReason.ENDED}, id="its node goes"),
     ],
 )
-def test_there_is_none(known: dict[str, Any]) -> None:
+def test_unneeded_comparer_is_deleted_and_not_created(known: dict[str, Any]) -> None:
     assert list(comparer_changes(replayed(**known))) == []
-    assert list(comparer_changes(replayed(comparer(RUNS), **known))) == [DeletePod(COMPARER, f"uid-{COMPARER}")]
+    assert list(comparer_changes(replayed(comparer(RUNNING), **known))) == [DeletePod(COMPARER, f"uid-{COMPARER}")]
 
 
 @pytest.mark.parametrize(
@@ -166,6 +166,8 @@ def test_there_is_none(known: dict[str, Any]) -> None:
         ({"storage": {"accessMode": "ReadWriteOncePod"}}, None),
     ],
 )
-def test_for_how_long_stage_compares(wanted: dict[str, Any], compare_ms: int | None) -> None:
+def test_comparison_time_in_stage_follows_the_spec_and_the_access_mode(
+    wanted: dict[str, Any], compare_ms: int | None
+) -> None:
     ctx = replayed(spec=spec(**wanted))
     assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, candidate("a")).compare_ms == compare_ms

@@ -37,7 +37,7 @@ WINNER = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, atte
 
 
 def joined(name: str, **fields: Any) -> NodeAnswers:
-    """What a joiner of the recovered service says; the winner's configuration is committed, as far as it has heard."""
+    """Return the answers of a recovery joiner whose last known committed configuration contains only the winner."""
     known: dict[str, Any] = {
         "key": NEW,
         "status": "Recovering",
@@ -52,7 +52,7 @@ def without_ledger(name: str) -> NodeAnswers:
 
 
 def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingProxyType({}), **observed: Any) -> bool:
-    """Whether two joiners are that say this; `second` is what else is on record of the second."""
+    """Return whether two joiners with these answers are orphaned. `second` adds fields to the second record."""
     of = status(
         WINNER,
         record("j1", attempt=1, join_target="r-a"),
@@ -78,11 +78,13 @@ def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingP
         pytest.param(None, False, id="is silent"),
     ],
 )
-def test_every_joiner_must_say_that_it_cannot_go_on(other: NodeAnswers | None, orphaned: bool) -> None:
+def test_joiners_are_orphaned_only_if_each_reports_that_it_cannot_continue(
+    other: NodeAnswers | None, orphaned: bool
+) -> None:
     assert are_orphaned(without_ledger("j1"), other) is orphaned
 
 
-def test_one_that_never_started_says_nothing_and_is_not_waited_for() -> None:
+def test_joiner_that_never_started_does_not_need_to_respond() -> None:
     gathering = pod("j2", stage=ContainerView(running=True), ccf=ContainerView())
     assert are_orphaned(without_ledger("j1"), None, second={"node_id": None}, pods={"j2": gathering})
 
@@ -91,13 +93,15 @@ def test_one_that_never_started_says_nothing_and_is_not_waited_for() -> None:
     ("joined", "ended", "excluded"),
     [(0, 1, False), (1, 1, True), (2, 1, True), (1, 2, False), (2, 2, True), (2, 3, False)],
 )
-def test_those_that_have_ended_can_have_opened_it_only_as_a_majority(joined: int, ended: int, excluded: bool) -> None:
+def test_opening_is_ruled_out_unless_terminated_nodes_could_form_a_majority(
+    joined: int, ended: int, excluded: bool
+) -> None:
     assert is_opening_excluded(joined, ended) is excluded
 
 
 @pytest.mark.parametrize("has_ended", [True, False], ids=["the winner has ended", "it is silent"])
-def test_a_joiner_that_is_being_staged_does_not_hold_up_an_attempt_that_nobody_has_joined(has_ended: bool) -> None:
-    """As long as it may run, it and the one that waits count as a majority that the winner may have trusted."""
+def test_staging_joiner_is_stopped_if_the_winner_terminates_before_any_node_joins(has_ended: bool) -> None:
+    """While it may run, it and the pending joiner count as a majority that the winner may have trusted."""
     of = status(
         WINNER if has_ended else WINNER.model_copy(update={"ended": None}),
         record("j1", attempt=1, join_target="r-a"),
@@ -124,7 +128,7 @@ def test_a_joiner_that_is_being_staged_does_not_hold_up_an_attempt_that_nobody_h
 def test_only_a_joiner_that_may_have_run_may_have_written_an_opening(
     evidence: TerminationEvidence, unseen: bool, doubted: list[int]
 ) -> None:
-    """Where a volume that may show one cannot be read, a person has to approve the next attempt."""
+    """If a volume that may contain an opening is unreadable, the next attempt requires approval."""
     ended = end().model_copy(update={"evidence": evidence, "unseen": unseen})
     of = status(
         WINNER,

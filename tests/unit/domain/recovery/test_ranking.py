@@ -15,7 +15,7 @@ def best(of: Attempt) -> str | None:
 
 
 def test_a_greater_view_beats_any_seqno() -> None:
-    # CCF facts §8.3: 4.60 is the committed branch, 2.99 what an isolated primary went on appending.
+    # CCF facts §8.3: 4.60 is the committed branch. An isolated primary continued to append up to 2.99.
     of = attempt(recovered("a", "2.99"), recovered("b", "4.60"), recovered("c", "2.41"))
     assert best(of) == "v-b"
     [fork] = find_forks(of)
@@ -30,8 +30,8 @@ def test_seqnos_are_compared_as_numbers_and_equal_ledgers_by_name() -> None:
 @pytest.mark.parametrize("a", [None, 10, 20])
 @pytest.mark.parametrize("b", [None, 10, 20])
 @pytest.mark.parametrize("shorter", [None, 10, 20])
-def test_the_same_is_chosen_with_snapshots_as_without(a: int | None, b: int | None, shorter: int | None) -> None:
-    # Rule 2 of long ledgers: a snapshot spares a candidate work, and has no say.
+def test_snapshots_do_not_affect_the_ranking(a: int | None, b: int | None, shorter: int | None) -> None:
+    # A snapshot only shortens the replay.
     of = attempt(
         recovered("s", "2.19", snapshot=shorter), recovered("b", "2.20", snapshot=b), recovered("a", "2.20", snapshot=a)
     )
@@ -40,9 +40,7 @@ def test_the_same_is_chosen_with_snapshots_as_without(a: int | None, b: int | No
 
 @pytest.mark.parametrize("shorter", [None, 10])
 @pytest.mark.parametrize("longer", [None, 10])
-def test_the_longer_ledger_wins_though_a_snapshot_lets_another_recover_first(
-    shorter: int | None, longer: int | None
-) -> None:
+def test_longer_ledger_wins_even_if_a_shorter_one_recovers_first(shorter: int | None, longer: int | None) -> None:
     first = recovered("a", "2.19", snapshot=shorter)
     replaying = candidate("b", survey=survey("2.20"), stage="Reading", snapshot=longer)
     assert surpassed_candidates(attempt(first, replaying)) == [], "it is waited for"
@@ -59,20 +57,20 @@ def test_the_longer_ledger_wins_though_a_snapshot_lets_another_recover_first(
         CandidateResult.TIMED_OUT,
     ],
 )
-def test_only_what_was_recovered_is_chosen(result: CandidateResult) -> None:
+def test_only_a_recovered_candidate_can_win(result: CandidateResult) -> None:
     other = candidate("a", result=result, tx_id="9.99", survey=survey("9.99"))
     assert best(attempt(other, recovered("b", "2.20"))) == "v-b"
     assert best(attempt(other)) is None
 
 
 def is_surpassed(last_signed: str | None = "2.20", *, sound: bool = True, service: str | None = OLD, **of: Any) -> bool:
-    """Whether a candidate whose ledger was read, and that has no result yet, is waited for in vain beside 2.20."""
+    """Return whether a surveyed candidate without a result is surpassed by a candidate that recovered 2.20."""
     read = survey(last_signed).model_copy(update={"sound": sound, "service_key": service})
     other = candidate("b", **{"survey": read, "stage": "Reading", **of})
     return surpassed_candidates(attempt(recovered("a", "2.20"), other)) == [other]
 
 
-def test_who_can_recover_no_more_than_another_has_is_not_waited_for() -> None:
+def test_candidate_that_cannot_exceed_the_best_ledger_is_not_awaited() -> None:
     assert is_surpassed()
     assert is_surpassed("2.19")
     assert not is_surpassed("2.21")
@@ -102,23 +100,23 @@ def test_who_can_recover_no_more_than_another_has_is_not_waited_for() -> None:
         "with a result",
     ],
 )
-def test_who_is_not_known_to_hold_a_part_of_it_is(known: dict[str, Any]) -> None:
+def test_candidate_is_not_surpassed_unless_its_ledger_is_a_known_prefix_of_the_best(known: dict[str, Any]) -> None:
     assert not is_surpassed(**known)
 
 
-def test_it_is_the_turn_of_one_that_was_not_chosen_before() -> None:
-    """The ledger of the first did not read when it was decrypted; an equal one may."""
+def test_untried_equal_candidate_is_awaited_if_the_best_was_already_tried() -> None:
+    """The first ledger failed to decrypt. An equal ledger may succeed."""
     read = survey().model_copy(update={"service_key": OLD})
     others = [candidate(name, survey=read, stage="Reading") for name in "bc"]
     of = attempt(recovered("a", "2.20"), *others, tried=["v-a", "v-b"])
     assert surpassed_candidates(of) == others[:1]
 
 
-def test_beside_a_pinned_one_all_results_are_wanted() -> None:
+def test_no_candidate_is_surpassed_when_a_volume_is_pinned() -> None:
     read = survey().model_copy(update={"service_key": OLD})
     of = attempt(recovered("a", "2.20"), candidate("b", survey=read), pinned="v-a")
     assert surpassed_candidates(of) == []
 
 
-def test_with_no_candidate_at_all_there_is_nothing_to_choose() -> None:
+def test_attempt_without_candidates_has_no_best_candidate() -> None:
     assert best(attempt()) is None

@@ -18,7 +18,7 @@ from ccf_operator.domain.steps.node_records import update_progress
 from ccf_operator.model.txid import TxID
 from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, end, pod, record, stage_message, survey
 
-MINUTES = Deadlines(start=timedelta(minutes=10), progress=timedelta(minutes=10))
+DEADLINES = Deadlines(start=timedelta(minutes=10), progress=timedelta(minutes=10))
 
 
 def staged(message: str, code: int = 0, **fields: Any) -> PodView:
@@ -26,7 +26,7 @@ def staged(message: str, code: int = 0, **fields: Any) -> PodView:
 
 
 def recovering(created: str = "4.21", **fields: Any) -> NodeAnswers:
-    """What a candidate says once it has recovered the service OLD, created at this TxID."""
+    """Return the answers of a candidate that has recovered the service OLD. `created` is the new create TxID."""
     known: dict[str, Any] = {
         "key": NEW,
         "status": "Recovering",
@@ -53,7 +53,7 @@ def judged(
         ended,
         view or staged(survey if survey is not None else stage_message("2.20")),
         said,
-        MINUTES,
+        DEADLINES,
         at(after),
     )
 
@@ -62,7 +62,7 @@ def result(found: Judgement | None) -> CandidateResult | None:
     return found.result if found is not None else None
 
 
-def test_what_was_recovered_is_two_views_and_one_seqno_below_the_create_txid() -> None:
+def test_recovered_txid_is_two_views_and_one_seqno_below_the_create_txid() -> None:
     found = judged(recovering("4.21"))
     assert found is not None
     assert (found.result, found.tx_id, found.create_tx_id) == (
@@ -74,32 +74,32 @@ def test_what_was_recovered_is_two_views_and_one_seqno_below_the_create_txid() -
 
 
 @pytest.mark.parametrize("state", ["Uninitialized", "Initialized", "ReadingPublicLedger"])
-def test_while_it_reads_it_speaks_of_the_old_service_and_is_not_believed(state: str) -> None:
+def test_candidate_is_not_judged_while_it_reads_the_public_ledger(state: str) -> None:
     # CCF facts §0.4: here /node/network answers 200 with the old service, Open.
     assert judged(recovering(state=state)) is None
 
 
-def test_a_ledger_of_an_earlier_service_by_its_recovery_count() -> None:
-    # CCF facts §8.8: it recovers without complaint; only the count tells.
+def test_unexpected_recovery_count_means_wrong_service() -> None:
+    # CCF facts §8.8: the ledger of an earlier service recovers without an error. Only the count differs.
     assert result(judged(recovering(recovery_count=2))) is CandidateResult.WRONG_SERVICE
 
 
-def test_a_ledger_of_another_service_by_the_identity_it_names_as_previous() -> None:
+def test_unexpected_previous_identity_means_wrong_service() -> None:
     assert result(judged(recovering(previous="2" * 64))) is CandidateResult.WRONG_SERVICE
 
 
-def test_a_ledger_of_another_service_by_what_the_survey_read() -> None:
-    # The previous identity is what the node was told; the ledger itself says whose it is.
+def test_unexpected_service_key_in_the_survey_means_wrong_service() -> None:
+    # The previous identity comes from the node's configuration. The ledger shows which service wrote it.
     said = recovering()
     assert result(judged(said, survey=stage_message("2.20", serviceKey="2" * 64))) is CandidateResult.WRONG_SERVICE
 
 
-def test_without_its_previous_identity_it_is_not_judged_yet() -> None:
+def test_candidate_is_not_judged_until_it_reports_the_previous_identity() -> None:
     assert judged(recovering(previous=None)) is None
 
 
-def test_flipped_bits_recover_below_what_the_files_claim() -> None:
-    # CCF facts §4.6: 82 entries, one flipped bit: PartOfPublicNetwork at 26, as if all were well.
+def test_recovery_cut_short_by_flipped_bits_is_damage() -> None:
+    # CCF facts §4.6: with 82 entries and one flipped bit, CCF reaches PartOfPublicNetwork at 26 without an error.
     found = judged(recovering("4.27"), survey=stage_message("2.26", committed_end=82, sound=False, problems=["bits"]))
     assert found is not None
     assert found.result is CandidateResult.DAMAGED
@@ -107,20 +107,20 @@ def test_flipped_bits_recover_below_what_the_files_claim() -> None:
 
 
 @pytest.mark.parametrize("survey", [stage_message("2.82", committed_end=0), stage_message("2.26", committed_end=82)])
-def test_less_than_the_survey_saw_is_damage(survey: str) -> None:
+def test_recovering_less_than_the_survey_found_is_damage(survey: str) -> None:
     assert result(judged(recovering("4.27"), survey=survey)) is CandidateResult.DAMAGED
 
 
-def test_more_than_the_survey_saw_is_a_lie() -> None:
+def test_recovering_more_than_the_survey_found_is_damage() -> None:
     assert result(judged(recovering("9.1000"), survey=stage_message("2.20"))) is CandidateResult.DAMAGED
 
 
 @pytest.mark.parametrize("survey", ["", "no json", "[]", '{"survey":null}', '{"survey":{"lastSigned":7}}', "[" * 4000])
-def test_a_recovery_that_was_not_surveyed_proves_nothing(survey: str) -> None:
+def test_recovery_without_a_valid_survey_is_damage(survey: str) -> None:
     assert result(judged(recovering(), survey=survey)) is CandidateResult.DAMAGED
 
 
-def test_a_snapshot_counts_only_if_stage_has_given_it() -> None:
+def test_startup_snapshot_is_accepted_only_if_stage_provided_it() -> None:
     said = recovering()
     assert said.state is not None
     started = replace(said, state=replace(said.state, startup_seqno=12))
@@ -130,7 +130,7 @@ def test_a_snapshot_counts_only_if_stage_has_given_it() -> None:
 
 
 @pytest.mark.parametrize("result", [CandidateResult.DAMAGED, CandidateResult.TIMED_OUT])
-def test_what_a_snapshot_may_be_to_blame_for_is_tried_without(result: CandidateResult, wording) -> None:
+def test_damage_or_timeout_with_a_snapshot_is_retried(result: CandidateResult, wording) -> None:
     found = Judgement(result, "exit code 1")
     assert blame_snapshot(candidate("a"), found) is found
     blamed = blame_snapshot(candidate("a", snapshot=12), found)
@@ -140,12 +140,12 @@ def test_what_a_snapshot_may_be_to_blame_for_is_tried_without(result: CandidateR
     assert blamed.detail == wording
 
 
-def test_a_recovery_and_a_kill_are_not_a_snapshot_s_fault() -> None:
+def test_success_or_kill_is_not_attributed_to_the_snapshot() -> None:
     for found in (None, Judgement(CandidateResult.RECOVERED), Judgement(CandidateResult.UNREACHABLE, again=True)):
         assert blame_snapshot(candidate("a", snapshot=12), found) is found
 
 
-def test_a_service_made_from_nothing_is_no_recovery() -> None:
+def test_service_created_from_an_empty_ledger_is_damage() -> None:
     assert result(judged(recovering("2.1"))) is CandidateResult.DAMAGED
 
 
@@ -196,7 +196,7 @@ def test_aborts_stop_counting_when_the_volume_is_found_full(ended: Ended | None,
     assert counted.aborts == aborts
 
 
-def test_of_the_report_of_stage_people_are_told_the_error_alone(wording) -> None:
+def test_staging_failure_shows_only_the_error_from_the_report(wording) -> None:
     report = json.dumps({"version": 1, "outcome": "Missing", "error": "no directory gen-0/ledger", "survey": None})
     ended = ended_with(4, TerminationEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED, message=report)
     found = judged(ended=ended)
@@ -207,7 +207,7 @@ def test_of_the_report_of_stage_people_are_told_the_error_alone(wording) -> None
 
 
 @pytest.mark.parametrize("code", [0, 137, 143, 255])
-def test_a_node_that_was_ended_says_nothing_of_its_ledger_and_is_tried_again(code: int) -> None:
+def test_externally_stopped_candidate_is_retried(code: int) -> None:
     found = judged(ended=ended_with(code))
     assert found is not None
     assert (found.result, found.again) == (CandidateResult.UNREACHABLE, True)
@@ -217,7 +217,7 @@ def test_a_node_that_was_ended_says_nothing_of_its_ledger_and_is_tried_again(cod
     "evidence",
     [TerminationEvidence.NEVER_STARTED, TerminationEvidence.MACHINE_DELETED, TerminationEvidence.OUT_OF_SERVICE],
 )
-def test_so_is_one_that_never_started_or_lost_its_machine(evidence: TerminationEvidence) -> None:
+def test_candidate_that_never_started_or_lost_its_host_is_retried(evidence: TerminationEvidence) -> None:
     found = judged(ended=ended_with(0, evidence), view=None)
     assert found is not None
     assert (found.result, found.again) == (CandidateResult.UNREACHABLE, True)
@@ -233,28 +233,28 @@ def test_so_is_one_that_never_started_or_lost_its_machine(evidence: TerminationE
         (5, CandidateResult.EMPTY, False),
     ],
 )
-def test_what_stage_ended_with(code: int, expected: CandidateResult, again: bool) -> None:
+def test_stage_exit_code_determines_the_result_and_the_retry(code: int, expected: CandidateResult, again: bool) -> None:
     found = judged(ended=ended_with(code, TerminationEvidence.NEVER_STARTED, never_ran=NeverRan.STAGE_FAILED))
     assert found is not None
     assert (found.result, found.again) == (expected, again)
 
 
-def test_an_end_stands_whatever_the_node_said() -> None:
+def test_termination_overrides_a_successful_response() -> None:
     assert result(judged(recovering(), ended=ended_with(134))) is CandidateResult.UNREACHABLE
 
 
-# Time
+# Deadlines and progress
 
 
 @pytest.mark.parametrize("stage", [stage for stage in CandidateStage if stage is not CandidateStage.DONE])
-def test_a_pod_that_is_not_created_or_placed_has_a_limit_of_its_own(stage: CandidateStage) -> None:
+def test_uncreated_or_unscheduled_candidate_is_unreachable_after_the_start_deadline(stage: CandidateStage) -> None:
     of = candidate("a", stage=stage)
     assert judged(of=of, after=599) is None
     waits = stage in (CandidateStage.NOT_CREATED, CandidateStage.UNSCHEDULED)
     assert result(judged(of=of, after=601)) is (CandidateResult.UNREACHABLE if waits else None)
 
 
-def test_the_deadline_of_a_node_counts_from_its_container_and_moves_with_progress() -> None:
+def test_progress_deadline_starts_with_the_container_and_extends_with_progress() -> None:
     started = candidate("a", started_at=at(500), progress_at=at(500))
     assert judged(of=started, after=1099) is None
     assert result(judged(of=started, after=1101)) is CandidateResult.TIMED_OUT
@@ -263,7 +263,7 @@ def test_the_deadline_of_a_node_counts_from_its_container_and_moves_with_progres
     assert result(judged(of=moved, after=5601)) is CandidateResult.TIMED_OUT
 
 
-def followed(
+def updated_candidate(
     of: Candidate,
     view: PodView | None,
     said: NodeAnswers | None = None,
@@ -276,54 +276,57 @@ def followed(
     return of
 
 
-NOT_YET = ContainerView()
+NOT_STARTED = ContainerView()
 
 
 @pytest.mark.parametrize(
     ("view", "stage"),
     [
         (None, CandidateStage.NOT_CREATED),
-        (staged("", machine=None, stage=NOT_YET, ccf=NOT_YET), CandidateStage.UNSCHEDULED),
-        (staged("", ip=None, stage=NOT_YET, ccf=NOT_YET), CandidateStage.ATTACHING),
-        (staged("", stage=ContainerView(waiting_reason="ErrImagePull"), ccf=NOT_YET), CandidateStage.PULLING),
-        (staged("", stage=ContainerView(waiting_reason="CreateContainerError"), ccf=NOT_YET), CandidateStage.CREATING),
-        (staged("", stage=ContainerView(running=True), ccf=NOT_YET), CandidateStage.STAGING),
-        (staged("", ccf=NOT_YET), CandidateStage.STAGED),
+        (staged("", machine=None, stage=NOT_STARTED, ccf=NOT_STARTED), CandidateStage.UNSCHEDULED),
+        (staged("", ip=None, stage=NOT_STARTED, ccf=NOT_STARTED), CandidateStage.ATTACHING),
+        (staged("", stage=ContainerView(waiting_reason="ErrImagePull"), ccf=NOT_STARTED), CandidateStage.PULLING),
+        (
+            staged("", stage=ContainerView(waiting_reason="CreateContainerError"), ccf=NOT_STARTED),
+            CandidateStage.CREATING,
+        ),
+        (staged("", stage=ContainerView(running=True), ccf=NOT_STARTED), CandidateStage.STAGING),
+        (staged("", ccf=NOT_STARTED), CandidateStage.STAGED),
         (staged(""), CandidateStage.READING),
     ],
 )
-def test_the_stages_of_a_candidate(view: PodView | None, stage: CandidateStage) -> None:
-    assert followed(candidate("a"), view).stage is stage
+def test_candidate_stage_follows_the_state_of_its_pod(view: PodView | None, stage: CandidateStage) -> None:
+    assert updated_candidate(candidate("a"), view).stage is stage
 
 
-def test_once_ccf_reads_the_ledger_its_survey_and_its_start_are_known() -> None:
-    found = followed(candidate("a"), staged(stage_message("2.20")), after=3)
+def test_survey_and_start_time_are_recorded_once_ccf_runs() -> None:
+    found = updated_candidate(candidate("a"), staged(stage_message("2.20")), after=3)
     assert (found.started_at, found.survey and found.survey.last_signed) == (at(0), TxID(2, 20))
 
 
-def test_while_stage_reads_it_is_shown_how_far_it_has_come() -> None:
-    staging = staged("", stage=ContainerView(running=True), ccf=NOT_YET)
-    found = followed(candidate("a"), staging, read=ReadProgress(12, 48))
+def test_read_progress_is_shown_only_during_staging() -> None:
+    staging = staged("", stage=ContainerView(running=True), ccf=NOT_STARTED)
+    found = updated_candidate(candidate("a"), staging, read=ReadProgress(12, 48))
     assert found.read is not None
     assert (found.read.done, found.read.total) == (12, 48)
-    assert followed(found, staged(""), after=1).read is None
+    assert updated_candidate(found, staged(""), after=1).read is None
 
 
 def reading(last_signed: int) -> NodeAnswers:
     return answers("r-a", state="ReadingPublicLedger", last_signed=last_signed, configs=None)
 
 
-def test_progress_is_the_last_signed_seqno_that_climbs_and_is_not_written_at_every_pass() -> None:
-    of = followed(candidate("a"), staged(""), reading(10), after=0)
+def test_replay_progress_is_recorded_at_intervals_when_the_signed_seqno_advances() -> None:
+    of = updated_candidate(candidate("a"), staged(""), reading(10), after=0)
     assert (of.progress, of.progress_at) == (10, at(0))
-    assert followed(of, staged(""), reading(20), after=1).progress == 10
-    of = followed(of, staged(""), reading(20), after=6)
+    assert updated_candidate(of, staged(""), reading(20), after=1).progress == 10
+    of = updated_candidate(of, staged(""), reading(20), after=6)
     assert (of.progress, of.progress_at) == (20, at(6))
-    of = followed(of, staged(""), reading(20), after=60)
+    of = updated_candidate(of, staged(""), reading(20), after=60)
     assert of.progress_at == at(6)
 
 
-def test_the_survey_is_kept_with_what_decisions_need() -> None:
+def test_survey_is_recorded_with_its_problems_truncated() -> None:
     of = candidate("a")
     update_candidate(of, record("r-a"), staged(stage_message("2.20", problems=["x" * 999] * 9)), None, at(0))
     assert of.survey is not None

@@ -12,22 +12,27 @@ from ccf_operator.domain.recovery.tokens import choice_token
 from ccf_operator.model.txid import TxID
 from unit.domain.given import UID, attempt, recovered
 
-FEW = TooFewLedgers(ConfigurationName(ConfigurationOrigin.COMMITTED), 3, 2, 1, ((DiskDoubt.OUT_OF_SERVICE, 1),))
-LESS = BelowHighWaterMark(TxID(2, 30), TxID(2, 20))
+TOO_FEW_LEDGERS = TooFewLedgers(
+    ConfigurationName(ConfigurationOrigin.COMMITTED), 3, 2, 1, ((DiskDoubt.OUT_OF_SERVICE, 1),)
+)
+BELOW_MARK = BelowHighWaterMark(TxID(2, 30), TxID(2, 20))
 
 
-def test_an_upgrade_voids_no_approval() -> None:
-    """People approve by this token while the operator may be replaced: the same loss has the same one for ever."""
-    assert choice_token(UID, attempt(recovered("a", "2.20")), LossAssessment((FEW, LESS))) == "1-cc221d13-50a59ca5"
+def test_approval_token_is_stable_across_releases() -> None:
+    """The operator may be upgraded during an approval, so the same loss must always produce the same token."""
+    assert (
+        choice_token(UID, attempt(recovered("a", "2.20")), LossAssessment((TOO_FEW_LEDGERS, BELOW_MARK)))
+        == "1-cc221d13-50a59ca5"
+    )
 
 
-def test_an_approval_is_of_one_ledger_and_one_loss() -> None:
+def test_approval_token_differs_for_each_ledger_and_loss() -> None:
     given = [
         (recovered("a", "2.20"), LossAssessment()),
         (recovered("a", "2.21"), LossAssessment()),
         (recovered("b", "2.20"), LossAssessment()),
-        (recovered("a", "2.20"), LossAssessment((FEW,))),
-        (recovered("a", "2.20"), LossAssessment((LESS,))),
+        (recovered("a", "2.20"), LossAssessment((TOO_FEW_LEDGERS,))),
+        (recovered("a", "2.20"), LossAssessment((BELOW_MARK,))),
         (recovered("a", "2.20"), LossAssessment((BelowHighWaterMark(TxID(2, 31), TxID(2, 20)),))),
     ]
     assert len({choice_token(UID, attempt(best), assessment) for best, assessment in given}) == len(given)

@@ -1,4 +1,4 @@
-"""How many more machines may be lost before a recovery needs an approval."""
+"""How many more Kubernetes nodes can be lost before a recovery requires approval."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:
 @pytest.mark.parametrize(
     ("machines", "expected"), [("123", 1), ("122", 0), ("111", 0), ("12345", 2), ("12344", 1), ("12333", 0)]
 )
-def test_the_machines_with_most_volumes_are_taken_to_go_first(machines: str, expected: int) -> None:
+def test_hosts_with_the_most_volumes_are_assumed_to_fail_first(machines: str, expected: int) -> None:
     assert tolerated([record(name, machine=on(it)) for name, it in zip("abcde", machines, strict=False)]) == expected
 
 
@@ -30,7 +30,7 @@ def test_the_machines_with_most_volumes_are_taken_to_go_first(machines: str, exp
         (end(TerminationEvidence.MACHINE_DELETED, kept=False), 0),
     ],
 )
-def test_a_volume_that_may_lack_what_was_written_last_does_not_count(ended: Ended, expected: int) -> None:
+def test_volume_that_may_lack_recent_writes_counts_only_if_disks_are_trusted(ended: Ended, expected: int) -> None:
     nodes = [record("a", machine=on("1")), record("b", machine=on("2")), record("c", machine=on("3"), ended=ended)]
     assert tolerated(nodes) == expected
     assert tolerated(nodes, trustMachineDisks=True) == 1

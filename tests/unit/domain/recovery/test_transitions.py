@@ -23,19 +23,19 @@ FORBIDDEN = [
 
 
 @pytest.mark.parametrize(("source", "target"), FORBIDDEN)
-def test_steps_that_skip_what_must_not_be_skipped_are_unknown(
+def test_forbidden_transition_raises_an_error(
     source: AttemptPhase | None, target: AttemptPhase | AttemptResult
 ) -> None:
     with pytest.raises(UnknownTransition):
         check(source, target)
 
 
-def test_no_step_is_listed_twice() -> None:
+def test_no_transition_is_listed_twice() -> None:
     steps = [(step.source, step.target) for step in TRANSITIONS]
     assert len(steps) == len(set(steps))
 
 
-def test_every_phase_can_be_reached_and_left_and_can_end_without_success() -> None:
+def test_every_phase_is_reachable_and_can_be_abandoned() -> None:
     reached, frontier = {None}, [None]
     while frontier:
         source = frontier.pop()
@@ -49,14 +49,14 @@ def test_every_phase_can_be_reached_and_left_and_can_end_without_success() -> No
         assert (phase, AttemptResult.ABANDONED) in ends
 
 
-def test_a_winner_once_chosen_is_not_weighed_again() -> None:
+def test_no_transition_returns_to_a_phase_before_the_choice_of_the_winner() -> None:
     late = (AttemptPhase.JOINING, AttemptPhase.AWAITING_MEMBERS)
     early = (AttemptPhase.FENCING, AttemptPhase.RECOVERING, AttemptPhase.AWAITING_APPROVAL)
     steps = {(step.source, step.target) for step in TRANSITIONS}
     assert not steps & set(itertools.product(late, early))
 
 
-def test_an_unknown_step_leaves_the_attempt_where_it_is() -> None:
+def test_unknown_transition_leaves_the_phase_unchanged() -> None:
     of = attempt(phase=AttemptPhase.AWAITING_MEMBERS)
     with pytest.raises(UnknownTransition):
         move(of, AttemptPhase.FENCING)
@@ -65,7 +65,7 @@ def test_an_unknown_step_leaves_the_attempt_where_it_is() -> None:
     assert of.phase is AttemptPhase.AWAITING_MEMBERS
 
 
-def test_ends_pass_through_the_table_too() -> None:
+def test_ending_an_attempt_is_checked_against_the_transition_table() -> None:
     of = attempt(phase=AttemptPhase.FENCING)
     ctx = context(status(attempt=of))
     with pytest.raises(UnknownTransition):

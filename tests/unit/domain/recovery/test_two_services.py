@@ -33,11 +33,11 @@ def decided(action: Action, token: str) -> DecisionView:
     return DecisionView("word", "uid-word", at(0), made)
 
 
-def ending(plan: Plan) -> list[str]:
+def deleted_pods(plan: Plan) -> list[str]:
     return sorted(effect.pod for effect in plan.effects if isinstance(effect, DeletePod))
 
 
-def answer(plan: Plan) -> str:
+def decision_state(plan: Plan) -> str:
     return next(effect.state.value for effect in plan.effects if isinstance(effect, AnswerDecision))
 
 
@@ -46,39 +46,39 @@ def token(plan: Plan) -> str:
     return plan.status.attempt.token
 
 
-def test_where_both_have_come_up_a_person_is_shown_both_and_nothing_is_ended() -> None:
+def test_two_live_services_block_the_recovery_and_no_node_is_stopped() -> None:
     plan = reconcile(both())
     assert (plan.status.phase, plan.status.reason) == (Phase.BLOCKED, "TwoServices")
-    assert ending(plan) == []
+    assert deleted_pods(plan) == []
     assert "2.24" in plan.status.next_step
     for action in (Action.APPROVE, Action.ABORT):
         assert f'"token": "{token(plan)}", "action": "{action.value}"' in plan.status.next_step
 
 
-def test_what_was_not_accepted_gives_way_by_itself() -> None:
+def test_unaccepted_recovery_is_abandoned_when_the_old_service_returns() -> None:
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
     plan = reconcile(both(accepted=False), new=offered)
     assert plan.status.history[0].result is AttemptResult.ABANDONED
 
 
-def test_what_may_have_been_accepted_unseen_does_not() -> None:
+def test_possibly_accepted_recovery_is_not_abandoned_when_the_old_service_returns() -> None:
     heard = quorum("a", "b", members="abc")
     plan = decide(observation(both(accepted=False), answers=heard, after=10))
     assert plan.status.reason == "TwoServices"
-    assert ending(plan) == []
+    assert deleted_pods(plan) == []
 
 
-def test_a_service_that_is_open_is_not_taken_for_the_only_one_while_the_other_leads() -> None:
+def test_open_recovered_service_does_not_complete_the_attempt_while_the_old_one_may_run() -> None:
     opened = {"key": NEW, "status": "Open", "recovery_count": 1, "created": "4.21"}
     assert reconcile(both(), new=opened).status.reason == "TwoServices"
     assert reconcile(both(), new=opened, old=False).status.attempt is not None
 
 
-def test_the_recovered_one_goes_on_when_the_other_has_provably_ended() -> None:
+def test_approval_stops_the_old_service_and_the_recovery_completes_after_it_terminates() -> None:
     asked = reconcile(both())
     plan = reconcile(asked.status, decided(Action.APPROVE, token(asked)), after=11)
-    assert answer(plan) == "Applied"
-    assert ending(plan) == ["a", "b"]
+    assert decision_state(plan) == "Applied"
+    assert deleted_pods(plan) == ["a", "b"]
     assert plan.status.attempt is not None
     assert plan.status.attempt.approval is not None
     gone = plan.status.model_copy(deep=True)
@@ -92,26 +92,26 @@ def test_the_recovered_one_goes_on_when_the_other_has_provably_ended() -> None:
     assert "2.24" in (done.status.service.approved_loss or "")
 
 
-def test_the_other_goes_on_when_the_recovered_one_is_given_up() -> None:
+def test_abort_stops_the_recovered_service_and_keeps_the_old_one() -> None:
     asked = reconcile(both())
     plan = reconcile(asked.status, decided(Action.ABORT, token(asked)), after=11)
-    assert answer(plan) == "Applied"
+    assert decision_state(plan) == "Applied"
     assert plan.status.history[0].result is AttemptResult.ABANDONED
     assert plan.status.prior_network(Opening.POSSIBLE) is None
-    assert ending(plan) == ["r-a"]
+    assert deleted_pods(plan) == ["r-a"]
     assert (plan.status.service.public_key, plan.status.paused) == (OLD, None)
 
 
 @pytest.mark.parametrize("action", [Action.APPROVE, Action.ABORT])
-def test_a_token_from_before_does_not_choose_between_them(action: Action) -> None:
+def test_token_from_before_the_conflict_is_refused(action: Action) -> None:
     asked = reconcile(both())
     assert asked.status.attempt is not None
     plan = reconcile(asked.status, decided(action, attempt_token(UID, asked.status.attempt)), after=11)
-    assert answer(plan) == "Refused"
-    assert ending(plan) == []
+    assert decision_state(plan) == "Refused"
+    assert deleted_pods(plan) == []
 
 
-def test_there_is_no_choice_any_more_once_the_other_is_gone() -> None:
+def test_conflict_ends_only_when_the_old_service_has_terminated() -> None:
     asked = reconcile(both())
     plan = reconcile(asked.status, old=False, after=11)
     assert plan.status.reason == "TwoServices"
@@ -125,7 +125,7 @@ def test_there_is_no_choice_any_more_once_the_other_is_gone() -> None:
     assert "-" not in token(plan).partition("-")[2]
 
 
-def test_what_was_given_up_does_not_come_back_by_itself_because_it_takes_its_time_to_end() -> None:
+def test_old_service_that_is_slow_to_stop_does_not_undo_the_approval() -> None:
     silent = decide(observation(both(accepted=False), answers=quorum("a", "b", members="abc"), after=10))
     chosen = decide(
         replace(
@@ -133,14 +133,14 @@ def test_what_was_given_up_does_not_come_back_by_itself_because_it_takes_its_tim
             decisions=(decided(Action.APPROVE, token(silent)),),
         )
     )
-    assert ending(chosen) == ["a", "b"]
+    assert deleted_pods(chosen) == ["a", "b"]
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
     plan = reconcile(chosen.status, new=offered, after=12)
     assert plan.status.attempt is not None
-    assert "r-a" not in ending(plan)
+    assert "r-a" not in deleted_pods(plan)
 
 
-def test_what_a_service_has_committed_that_came_back_for_a_while_is_given_up_by_a_person_only() -> None:
+def test_discarding_commits_of_a_service_that_briefly_returned_requires_approval() -> None:
     world = both_lost("2.9999")
     attempt = world.status.attempt
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "TwoServices")
@@ -156,7 +156,7 @@ def test_what_a_service_has_committed_that_came_back_for_a_while_is_given_up_by_
     assert "2.9999" in (world.status.service.approved_loss or "")
 
 
-def test_or_it_is_recovered_and_what_the_recovered_one_has_committed_is_given_up(wording) -> None:
+def test_abort_recovers_the_old_service_when_both_services_are_lost(wording) -> None:
     world = both_lost("2.9999")
     assert world.status.attempt is not None
     old = world.status.service.public_key
@@ -171,7 +171,7 @@ def test_or_it_is_recovered_and_what_the_recovered_one_has_committed_is_given_up
     assert world.status.message == wording
 
 
-def test_nobody_is_asked_about_a_service_that_has_not_come_back() -> None:
+def test_no_approval_is_required_if_the_old_service_never_returned() -> None:
     world = both_lost("2.1")
     assert world.status.attempt is not None
     assert (world.status.attempt.winner is not None, world.status.prior_networks) == (True, [])

@@ -13,7 +13,7 @@ from unit.domain.world import World
 
 
 def running(policy: str) -> World:
-    """A network whose storage driver takes no snapshot by itself."""
+    """Return a running network whose storage driver does not complete snapshots automatically."""
     world = World(recovery={"snapshotBefore": {"className": "csi", "policy": policy}}).running()
     world.history.snapshots_become_ready = False
     world.write(3)
@@ -27,7 +27,7 @@ def lost(policy: str) -> World:
     return world
 
 
-def driver_says(world: World, after: float = 0, **status: Any) -> None:
+def set_snapshot_status(world: World, after: float = 0, **status: Any) -> None:
     world.history.volume_snapshots = {
         name: replace(it, **status) for name, it in world.history.volume_snapshots.items()
     }
@@ -35,7 +35,7 @@ def driver_says(world: World, after: float = 0, **status: Any) -> None:
     world.settle()
 
 
-def test_a_volume_is_copied_only_once_nothing_writes_to_it() -> None:
+def test_volume_snapshot_is_taken_only_after_its_writer_has_terminated() -> None:
     world = running("Required")
     world.kill(*world.living()[:2])
     copied = []
@@ -59,17 +59,19 @@ def test_a_volume_is_copied_only_once_nothing_writes_to_it() -> None:
         ("Required", {"ready": True}, 86400, "Taken", Phase.AWAITING_MEMBERS),
     ],
 )
-def test_how_long_candidates_wait(policy: str, status: dict[str, Any], after: int, state: str, phase: Phase) -> None:
+def test_snapshot_policy_determines_how_long_candidates_wait(
+    policy: str, status: dict[str, Any], after: int, state: str, phase: Phase
+) -> None:
     world = lost(policy)
-    driver_says(world, after, **status)
+    set_snapshot_status(world, after, **status)
     assert [one.volume_snapshot.state for one in world.attempt.candidates if one.volume_snapshot] == [state] * 3
     assert world.phase() is phase
 
 
 @pytest.mark.parametrize("instead", [None, SnapshotBefore()], ids=["none", "best effort"])
-def test_a_person_lets_a_recovery_go_on_without(instead: SnapshotBefore | None) -> None:
+def test_relaxing_the_snapshot_policy_unblocks_the_recovery(instead: SnapshotBefore | None) -> None:
     world = lost("Required")
-    driver_says(world, 120, error="no such class")
+    set_snapshot_status(world, 120, error="no such class")
     assert "no such class" in world.status.message
     assert '"policy": "BestEffort"' in world.status.next_step
     world.spec.recovery.snapshot_before = instead
@@ -77,18 +79,18 @@ def test_a_person_lets_a_recovery_go_on_without(instead: SnapshotBefore | None) 
     assert world.phase() is Phase.AWAITING_MEMBERS
 
 
-def test_nobody_is_asked_to_approve_a_loss_while_a_volume_only_waits_for_its_snapshot() -> None:
+def test_approval_is_not_requested_while_a_volume_waits_for_its_snapshot() -> None:
     world = running("Required")
     first, second, silent = world.status.nodes
     world.silence(silent.name)
     world.kill(first.name, second.name)
     world.claims[first.volume].generations.clear()
     world.settle()
-    driver_says(world, 120, ready=True)
+    set_snapshot_status(world, 120, ready=True)
     assert world.attempt.candidates[-1].result is CandidateResult.UNREACHABLE
     reasons = [world.status.reason]
     world.kill(silent.name)
     world.settle()
     reasons.append(world.status.reason)
-    driver_says(world, ready=True)
+    set_snapshot_status(world, ready=True)
     assert [*reasons, world.status.reason] == ["ApprovalRequired", "TakingVolumeSnapshots", "AcceptService"]

@@ -15,12 +15,14 @@ from ccf_operator.domain.spec_digests import revision_digest, revision_settings
 from unit.domain.given import at, attempt, candidate, context, end, made_of, pod, recovered, service, spec, status
 
 ABC = [made_of(name, joined_at=at(0)) for name in "abc"]
-TOLD = [ImageRecord(image=image, at=at(0), version=f"7.0.{number}") for number, image in enumerate(("ccf:7", "ccf:8"))]
+KNOWN_IMAGES = [
+    ImageRecord(image=image, at=at(0), version=f"7.0.{number}") for number, image in enumerate(("ccf:7", "ccf:8"))
+]
 NO_IMAGE = pod("n", ccf=ContainerView(waiting_reason="ErrImagePull"))
-ASKED = Revision(image="ccf:8", command=spec().command)
+REQUESTED = Revision(image="ccf:8", command=spec().command)
 
 
-def found(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallback | None:
+def fallback_for(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallback | None:
     ctx = context(known, spec=spec(image=image, ccfVersion=None), **observed)
     before = ctx.status.active_fallback
     ctx.status.fallback = find_fallback(ctx)
@@ -30,66 +32,66 @@ def found(known: NetworkStatus, image: str = "ccf:8", **observed: Any) -> Fallba
 
 
 def network(*more: NodeRecord, **fields: Any) -> NetworkStatus:
-    return status(*ABC, *more, **{"images": TOLD, **fields})
+    return status(*ABC, *more, **{"images": KNOWN_IMAGES, **fields})
 
 
 def reason(fallback: Fallback | None) -> FallbackReason | None:
     return fallback.reason if fallback is not None and fallback.is_used else None
 
 
-def before(why: FallbackReason = FallbackReason.NOT_TRIED, **fields: Any) -> Fallback:
-    return Fallback(**{"image": "ccf:7", "command": spec().command, "instead_of": ASKED, "reason": why, **fields})
+def previous_fallback(why: FallbackReason = FallbackReason.NOT_TRIED, **fields: Any) -> Fallback:
+    return Fallback(**{"image": "ccf:7", "command": spec().command, "instead_of": REQUESTED, "reason": why, **fields})
 
 
-def test_what_the_network_runs_needs_none() -> None:
-    assert found(network(), image="ccf:7") is None
-    assert found(network(made_of("n", "ccf:8", joined_at=at(1)))) is None
-    assert found(network(service=service(opened_at=None))) is None
+def test_no_fallback_is_needed_for_a_running_image_or_an_unopened_service() -> None:
+    assert fallback_for(network(), image="ccf:7") is None
+    assert fallback_for(network(made_of("n", "ccf:8", joined_at=at(1)))) is None
+    assert fallback_for(network(service=service(opened_at=None))) is None
 
 
 @pytest.mark.parametrize(
     ("known", "expected"),
     [
-        (TOLD, FallbackReason.NOT_TRIED),
-        (TOLD[:1], FallbackReason.NOT_TRIED),
-        ([TOLD[0], ImageRecord(image="ccf:8", at=at(0), problem="SaysNothing")], FallbackReason.REFUSED),
-        ([TOLD[0], ImageRecord(image="ccf:8", at=at(0), version="9.0.0")], FallbackReason.REFUSED),
+        (KNOWN_IMAGES, FallbackReason.NOT_TRIED),
+        (KNOWN_IMAGES[:1], FallbackReason.NOT_TRIED),
+        ([KNOWN_IMAGES[0], ImageRecord(image="ccf:8", at=at(0), problem="SaysNothing")], FallbackReason.REFUSED),
+        ([KNOWN_IMAGES[0], ImageRecord(image="ccf:8", at=at(0), version="9.0.0")], FallbackReason.REFUSED),
     ],
     ids=["its version is known", "it is being asked", "it hides its version", "its version is not supported"],
 )
 @pytest.mark.parametrize("lost", [None, attempt(candidate("a", node=None))])
-def test_an_image_that_no_node_has_joined_with_is_not_relied_on(
+def test_fallback_is_used_until_a_node_has_joined_with_the_new_image(
     known: list[ImageRecord], expected: FallbackReason, lost: Any
 ) -> None:
-    assert reason(found(network(images=known, attempt=lost))) is expected
+    assert reason(fallback_for(network(images=known, attempt=lost))) is expected
 
 
-def test_an_image_that_cannot_go_on_with_the_ledger_is_none_to_go_back_to() -> None:
+def test_image_that_is_too_old_for_the_ledger_is_not_a_fallback() -> None:
     written = LedgerVersions(oldest="6.0.28", newest="7.0.1", running="6.0.28", running_since=0)
-    older = [TOLD[0].model_copy(update={"version": "6.0.28"}), TOLD[1]]
-    assert found(network(images=older, service=service(versions=written))) is None
+    older = [KNOWN_IMAGES[0].model_copy(update={"version": "6.0.28"}), KNOWN_IMAGES[1]]
+    assert fallback_for(network(images=older, service=service(versions=written))) is None
 
 
-def test_a_spec_that_is_set_back_to_an_older_major_version_changes_nothing_of_what_new_nodes_are_made_of() -> None:
+def test_fallback_is_used_when_the_spec_reverts_to_an_older_major_version() -> None:
     written = LedgerVersions(oldest="6.0.28", newest="7.0.1", running="6.0.28", running_since=0)
-    images = [TOLD[0], TOLD[1].model_copy(update={"version": "6.0.28"})]
+    images = [KNOWN_IMAGES[0], KNOWN_IMAGES[1].model_copy(update={"version": "6.0.28"})]
     mixed = [made_of("a", "ccf:7", joined_at=at(1), ccf_version="7.0.1")]
     mixed += [made_of(name, "ccf:8", joined_at=at(0), ccf_version="6.0.28") for name in "bc"]
     for lost in (None, attempt(candidate("a", node=None))):
         known = status(*mixed, images=images, service=service(versions=written), attempt=lost)
-        assert reason(found(known)) is FallbackReason.REFUSED
+        assert reason(fallback_for(known)) is FallbackReason.REFUSED
 
 
 def unavailable(image: str, *, known: Fallback, after: float = 120) -> Fallback | None:
-    """What follows where a candidate made of this image has waited for it so many seconds."""
+    """Return the fallback after a candidate has failed to pull this image for `after` seconds."""
     candidate_node = made_of("n", image, attempt=1, node_id=None, state_since=at(0))
     of = network(candidate_node, attempt=attempt(candidate("a", node="n")), fallback=known)
-    return found(of, pods={"n": NO_IMAGE}, after=after)
+    return fallback_for(of, pods={"n": NO_IMAGE}, after=after)
 
 
-def test_images_that_cannot_be_pulled_take_turns_and_a_registry_may_fail_for_a_moment() -> None:
-    assert reason(unavailable("ccf:7", known=before(), after=119)) is FallbackReason.NOT_TRIED
-    the_spec_s = unavailable("ccf:7", known=before())
+def test_recovery_alternates_between_images_after_two_minutes_of_pull_failures() -> None:
+    assert reason(unavailable("ccf:7", known=previous_fallback(), after=119)) is FallbackReason.NOT_TRIED
+    the_spec_s = unavailable("ccf:7", known=previous_fallback())
     assert the_spec_s is not None
     assert (the_spec_s.failure, the_spec_s.is_used) == (FallbackFailure.IMAGE_UNAVAILABLE, False)
     assert reason(unavailable("ccf:8", known=the_spec_s, after=119)) is None
@@ -106,65 +108,67 @@ def test_images_that_cannot_be_pulled_take_turns_and_a_registry_may_fail_for_a_m
     ],
     ids=["of before", "killed", "another has recovered", "of the spec"],
 )
-def test_an_image_of_which_no_candidate_recovers_makes_way(
+def test_recovery_switches_images_when_no_candidate_recovers(
     image: str, exit_code: int, others: Any, expected: FallbackReason | None
 ) -> None:
     ended = end().model_copy(update={"exit_code": exit_code})
     crashed = made_of("r-a", image, attempt=1, ended=ended)
     of = attempt(candidate("a", node="r-a", result="Damaged"), *([others] if others is not None else []))
-    assert reason(found(network(crashed, attempt=of, fallback=before()))) is expected
+    assert reason(fallback_for(network(crashed, attempt=of, fallback=previous_fallback()))) is expected
 
 
 @pytest.mark.parametrize(("waits_for", "expected"), [("ApprovalRequired", None), (None, FallbackReason.NOT_TRIED)])
-def test_so_does_one_whose_nodes_give_up_where_a_person_would_have_to_approve_a_loss(
+def test_recovery_switches_images_when_aborted_candidates_would_require_approval(
     waits_for: str | None, expected: FallbackReason | None
 ) -> None:
     crashed = made_of("r-a", "ccf:7", attempt=1, ended=end().model_copy(update={"exit_code": 134}))
     of = attempt(candidate("a", node="r-a", result="Damaged"), recovered("b", "2.20"), reason=waits_for)
-    assert reason(found(network(crashed, attempt=of, fallback=before()))) is expected
+    assert reason(fallback_for(network(crashed, attempt=of, fallback=previous_fallback()))) is expected
 
 
-def test_what_a_person_names_in_a_recovery_that_does_not_succeed_is_tried_at_once() -> None:
+def test_image_set_during_a_failing_recovery_is_tried_immediately() -> None:
     fails = attempt(candidate("a", result="Unreachable"), recovered("b", "2.7"))
-    assert reason(found(network(attempt=fails))) is None
-    assert reason(found(network(attempt=fails, fallback=before()))) is FallbackReason.NOT_TRIED
-    assert reason(found(network(attempt=fails, fallback=before()), image="ccf:9")) is None
-    assert reason(found(network(attempt=attempt(recovered("b", "2.7"))))) is FallbackReason.NOT_TRIED
+    assert reason(fallback_for(network(attempt=fails))) is None
+    assert reason(fallback_for(network(attempt=fails, fallback=previous_fallback()))) is FallbackReason.NOT_TRIED
+    assert reason(fallback_for(network(attempt=fails, fallback=previous_fallback()), image="ccf:9")) is None
+    assert reason(fallback_for(network(attempt=attempt(recovered("b", "2.7"))))) is FallbackReason.NOT_TRIED
 
 
-def test_so_is_what_is_named_for_a_network_that_waits_without_its_quorum() -> None:
+def test_image_set_after_the_quorum_is_lost_is_tried_immediately() -> None:
     lost = QuorumStatus(verdict=Verdict.LOST)
-    assert reason(found(network(quorum=lost))) is None
-    assert reason(found(network(quorum=lost, fallback=before()))) is FallbackReason.NOT_TRIED
+    assert reason(fallback_for(network(quorum=lost))) is None
+    assert reason(fallback_for(network(quorum=lost, fallback=previous_fallback()))) is FallbackReason.NOT_TRIED
 
 
-def test_an_image_that_has_recovered_a_ledger_is_relied_on() -> None:
+def test_image_that_has_recovered_a_ledger_needs_no_fallback() -> None:
     runs = made_of("r-b", "ccf:8", attempt=1)
-    assert found(network(runs, attempt=attempt(recovered("b", "2.7", node="r-b")))) is None
+    assert fallback_for(network(runs, attempt=attempt(recovered("b", "2.7", node="r-b")))) is None
 
 
-def test_what_was_found_in_a_recovery_is_remembered_until_the_spec_is_another() -> None:
-    known = network(attempt=attempt(candidate("a")), fallback=before(FallbackReason.FAILED, failure="GivesUp"))
-    assert reason(found(known)) is FallbackReason.FAILED
-    other = found(known, image="ccf:9")
+def test_image_failure_in_a_recovery_is_remembered_until_the_spec_changes() -> None:
+    known = network(
+        attempt=attempt(candidate("a")), fallback=previous_fallback(FallbackReason.FAILED, failure="GivesUp")
+    )
+    assert reason(fallback_for(known)) is FallbackReason.FAILED
+    other = fallback_for(known, image="ccf:9")
     assert other is not None
     assert not other.is_used, "what has failed makes way for what a person names next"
 
 
-def test_of_what_a_rollout_has_failed_with_no_node_is_made_until_it_is_tried_again() -> None:
+def test_image_of_a_failed_rollout_is_avoided_until_the_rollout_is_resumed() -> None:
     stopped = {"message": "they crash", "revision": revision_digest(spec(image="ccf:8"))}
     rollout = {
         "from": Revision(image="ccf:7", command=spec().command),
-        "to": ASKED,
+        "to": REQUESTED,
         "total": 3,
         "phase": "Stopped",
         "started_at": at(0),
         "failure": stopped,
     }
     joined = made_of("n", "ccf:8", joined_at=at(1))
-    assert reason(found(network(joined, rollout=rollout))) is FallbackReason.FAILED
-    assert found(network(joined, rollout={**rollout, "failure": {**stopped, "resumedAt": "before"}})) is None
-    assert found(network(joined, rollout={**rollout, "rollback": True})) is None, "it goes back to what has run"
+    assert reason(fallback_for(network(joined, rollout=rollout))) is FallbackReason.FAILED
+    assert fallback_for(network(joined, rollout={**rollout, "failure": {**stopped, "resumedAt": "before"}})) is None
+    assert fallback_for(network(joined, rollout={**rollout, "rollback": True})) is None, "it goes back to what has run"
 
 
 ONLY_7 = {"ledger": {"maxTransactionSize": "1MB"}}
@@ -183,7 +187,7 @@ BOTH = {"workerThreads": 2}
         pytest.param({}, "ccf:6", BOTH, BOTH, None, id="a field that the image knows"),
     ],
 )
-def test_a_recovery_of_6_0_goes_on_with_settings_that_fit_6_0(
+def test_recovery_on_6_0_uses_only_settings_that_6_0_supports(
     had: dict[str, Any], image: str, asked: dict[str, Any], used: dict[str, Any], why: FallbackReason | None
 ) -> None:
     ran = spec(image="ccf:6", ccfVersion=None, **had)

@@ -31,12 +31,12 @@ from unit.domain.given import START, configuration, context, end, ended_containe
         ("/app/start.sh", None),
     ],
 )
-def test_the_application_is_the_program_or_what_that_loads(command: str, application: str | None) -> None:
+def test_application_file_is_the_executable_or_its_enclave_file(command: str, application: str | None) -> None:
     assert application_file(spec(command=command.split())) == application
 
 
 def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Draft:
-    """A pass that finds the pod of a joiner that was refused, in a rollout."""
+    """Return a draft of a rollout in which the pod of a refused joiner still exists."""
     said, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
     made = Revision(image="ccf:7", command=wanted.command)
     rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
@@ -48,8 +48,8 @@ def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Draft:
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)
 
 
-def told(ctx: Draft) -> tuple[str, str | None]:
-    """The next step, and its command."""
+def advice(ctx: Draft) -> tuple[str, str | None]:
+    """Return the next step and its command."""
     step = advise_on_rollout(ctx)
     assert step is not None
     assert step.required is not None
@@ -63,21 +63,21 @@ def told(ctx: Draft) -> tuple[str, str | None]:
         ("Quote does not contain known enclave measurement", "add_snp_measurement", {"measurement": MEASUREMENT}),
     ],
 )
-def test_members_are_told_the_value_that_the_refused_node_has_logged(
+def test_suggested_proposal_contains_the_value_that_the_refused_node_logged(
     why: str, action: str, args: dict[str, str]
 ) -> None:
     ctx = refused(why, ProbeOutput(line()))
     ctx.status.join_failures = decide(ctx.observation).status.join_failures
-    words, command = told(ctx)
+    words, command = advice(ctx)
     assert action in words
     assert next(iter(args.values())) in words
     assert json.loads(shlex.split(command or "")[1]) == {"actions": [{"name": action, "args": args}]}
 
 
-def test_a_log_that_does_not_tell_leaves_them_the_name_of_the_action() -> None:
+def test_advice_names_only_the_action_if_the_log_is_unreadable() -> None:
     ctx = refused("Quote host data is not authorised", ProbeOutput(problem="forbidden"))
     ctx.status.join_failures = with_attested_code(ctx)
-    words, command = told(ctx)
+    words, command = advice(ctx)
     assert "add_snp_host_data" in words
     assert command is None
 
@@ -86,5 +86,7 @@ def test_a_log_that_does_not_tell_leaves_them_the_name_of_the_action() -> None:
     ("output", "after", "goes"),
     [(None, 9, False), (None, 10, True), (ProbeOutput(""), 0, True), (ProbeOutput(problem="forbidden"), 0, True)],
 )
-def test_its_pod_stays_until_the_log_has_been_asked_for(output: ProbeOutput | None, after: int, goes: bool) -> None:
+def test_pod_of_a_refused_joiner_is_kept_until_its_log_is_fetched_or_a_timeout_passes(
+    output: ProbeOutput | None, after: int, goes: bool
+) -> None:
     assert (ReleasePod("n", "uid-n") in pod_changes(refused("", output, after))) is goes

@@ -36,14 +36,14 @@ from unit.domain.given import (
 ABC = [made_of(name, joined_at=at(0)) for name in "abc"]
 NEW = made_of("n", "ccf:8", join_target="a")
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "n": "Pending"}
-OLD_KIND, NEW_KIND = (
+OLD_REVISION, NEW_REVISION = (
     Revision(image=image, command=spec().command, digest=revision_digest(spec(image=image)))
     for image in ("ccf:7", "ccf:8")
 )
 
 
 def rollout(**fields: Any) -> RolloutStatus:
-    known = {"previous": OLD_KIND, "to": NEW_KIND, "total": 3, "phase": "StartingNode", "started_at": at(0)}
+    known = {"previous": OLD_REVISION, "to": NEW_REVISION, "total": 3, "phase": "StartingNode", "started_at": at(0)}
     return RolloutStatus(**{**known, **fields})
 
 
@@ -84,39 +84,39 @@ def waiting(**fields: Any) -> dict[str, NodeAnswers]:
     return {**quorum("a", "b", "c", rows=ROWS, **fields), "n": pending("n")}
 
 
-def test_it_begins_with_one_new_node() -> None:
+def test_rollout_starts_with_one_new_node() -> None:
     ctx, changes = roll_out(ABC)
     assert planned(ctx) == ["ccf:8"]
     assert (changes.trust, changes.remove) == ((), ())
     assert phase_of(ctx) is RolloutPhase.STARTING_NODE
 
 
-def test_where_all_is_as_the_spec_wants_nothing_happens() -> None:
+def test_no_rollout_starts_when_all_nodes_match_the_spec() -> None:
     ctx, changes = roll_out(ABC, image="ccf:7")
     assert (planned(ctx), ctx.status.rollout, changes) == ([], None, MembershipChanges(spare=changes.spare))
 
 
 @pytest.mark.parametrize("verdict", [Verdict.DEGRADED, Verdict.SUSPECTED, Verdict.UNKNOWN])
-def test_it_does_not_begin_where_the_network_is_not_well(verdict: Verdict) -> None:
+def test_rollout_waits_while_the_network_is_unhealthy(verdict: Verdict) -> None:
     ctx, _ = roll_out(ABC, verdict=verdict)
     assert planned(ctx) == []
     assert phase_of(ctx) is RolloutPhase.WAITING
 
 
-def test_nor_while_a_node_catches_up_or_is_being_stopped() -> None:
+def test_rollout_waits_while_a_node_catches_up_or_is_being_stopped() -> None:
     ctx, _ = roll_out([*ABC[:2], made_of("c")])
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.CATCHING_UP)
     ctx, _ = roll_out([*ABC, made_of("x", joined_at=at(0))])
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.STOPPING_NODE)
 
 
-def test_an_image_that_is_refused_replaces_nothing() -> None:
+def test_rollout_waits_if_the_image_is_refused() -> None:
     newer = [one.model_copy(update={"ccf_version": "7.0.20"}) for one in ABC]
     ctx, _ = roll_out(newer)
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
 
 
-def test_an_image_of_an_older_major_version_that_the_spec_goes_back_to_replaces_nothing_and_says_why(wording) -> None:
+def test_rollback_to_an_older_major_version_waits_and_reports_why(wording) -> None:
     new, *old = (made_of(name, f"ccf:{number}", joined_at=at(0)) for name, number in (("a", 8), ("b", 7), ("c", 7)))
     versions = {"ccf:7": "6.0.28", "ccf:8": "7.0.22"}
     nodes = [one.model_copy(update={"ccf_version": versions[one.image or ""]}) for one in (new, *old)]
@@ -127,14 +127,14 @@ def test_an_image_of_an_older_major_version_that_the_spec_goes_back_to_replaces_
     assert ctx.status.rollout.message == wording
 
 
-def test_one_can_go_back_to_the_release_before_beside_a_new_node_that_runs() -> None:
+def test_rollback_to_the_previous_patch_release_is_allowed_while_a_new_node_runs() -> None:
     new = made_of("a", "ccf:8", joined_at=at(0), ccf_version="7.0.22")
     old = [one.model_copy(update={"ccf_version": "7.0.14"}) for one in ABC[1:]]
     ctx, _ = roll_out([new, *old], image="ccf:7")
     assert (planned(ctx), phase_of(ctx)) == (["ccf:7"], RolloutPhase.STARTING_NODE)
 
 
-def test_the_new_node_is_trusted_as_an_old_one_goes() -> None:
+def test_new_node_is_trusted_and_an_old_node_is_removed_in_one_change() -> None:
     ctx, changes = roll_out([*ABC, NEW], waiting())
     assert [one.name for one in changes.trust] == ["n"]
     assert changes.remove == (node_id("b"),)
@@ -143,12 +143,12 @@ def test_the_new_node_is_trusted_as_an_old_one_goes() -> None:
     assert ctx.status.rollout.remove == [node_id("b")]
 
 
-def test_it_waits_for_one_that_has_fallen_behind() -> None:
+def test_rollout_waits_for_lagging_nodes() -> None:
     ctx, changes = roll_out([*ABC, NEW], waiting(), committed="2.21")
     assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.CATCHING_UP)
 
 
-def test_a_pause_leaves_the_nodes_and_the_one_that_waits_as_they_are() -> None:
+def test_paused_rollout_keeps_all_nodes_and_the_pending_joiner() -> None:
     ctx, changes = roll_out([*ABC, NEW], waiting(), paused=True)
     assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.PAUSED)
     assert [one.name for one in ctx.status.nodes if one.stop is not None] == []
@@ -156,33 +156,33 @@ def test_a_pause_leaves_the_nodes_and_the_one_that_waits_as_they_are() -> None:
     assert ctx.status.rollout.waiting == [node_id("n")]
 
 
-def test_a_pause_does_not_keep_the_dead_from_being_replaced() -> None:
+def test_paused_rollout_still_replaces_terminated_nodes() -> None:
     dead = quorum("a", "b", members="abc", rows=ROWS)
     gone = made_of("c", joined_at=at(0), ended={"evidence": "ContainerTerminated", "at": at(3)})
     _, changes = roll_out([*ABC[:2], gone, NEW], {**dead, "n": pending("n")}, verdict=Verdict.DEGRADED, paused=True)
     assert ([one.name for one in changes.trust], changes.remove) == (["n"], (node_id("c"),))
 
 
-FAILED = RolloutFailure(message="they crash", revision=NEW_KIND.digest or "")
+FAILED = RolloutFailure(message="they crash", revision=NEW_REVISION.digest or "")
 
 
-def test_one_that_has_stopped_lets_new_nodes_go_and_replaces_the_dead_by_the_kind_of_before() -> None:
+def test_failed_rollout_stops_pending_joiners_and_falls_back_to_the_previous_image() -> None:
     ctx, changes = roll_out([*ABC, NEW], waiting(), before=rollout(failure=FAILED))
     assert (changes.trust, changes.remove, phase_of(ctx)) == ((), (), RolloutPhase.STOPPED)
     assert [one.name for one in ctx.status.nodes if one.stop is not None] == ["n"]
     assert (ctx.node_spec.image, ctx.spec.image) == ("ccf:7", "ccf:8")
 
 
-def test_it_goes_on_when_a_person_resumes_it_or_the_spec_is_another() -> None:
+def test_failed_rollout_continues_when_resumed_or_when_the_spec_changes() -> None:
     ctx, _ = roll_out(ABC, before=rollout(failure=FAILED), resumedAt="now")
     assert planned(ctx) == ["ccf:8"]
     ctx, _ = roll_out(ABC, before=rollout(failure=FAILED), image="ccf:9")
     assert planned(ctx) == ["ccf:9"]
     assert ctx.status.rollout is not None
-    assert ctx.status.rollout.previous == OLD_KIND
+    assert ctx.status.rollout.previous == OLD_REVISION
 
 
-def test_to_go_back_is_a_rollout_too() -> None:
+def test_reverting_the_spec_starts_a_rollback() -> None:
     half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
     ctx, _ = roll_out(half, before=rollout(failure=FAILED), image="ccf:7")
     assert planned(ctx) == ["ccf:7"]
@@ -191,21 +191,21 @@ def test_to_go_back_is_a_rollout_too() -> None:
 
 
 @pytest.mark.parametrize("image", ["ccf:8", "ccf:9"])
-def test_what_a_person_has_gone_back_from_is_not_what_the_next_rollout_goes_back_to(image: str) -> None:
+def test_rolled_back_revision_does_not_become_the_previous_revision_of_the_next_rollout(image: str) -> None:
     half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
-    ctx, _ = roll_out(half, before=rollout(previous=NEW_KIND, to=OLD_KIND, rollback=True), image=image)
+    ctx, _ = roll_out(half, before=rollout(previous=NEW_REVISION, to=OLD_REVISION, rollback=True), image=image)
     assert ctx.status.rollout is not None
-    assert (ctx.status.rollout.previous, ctx.status.rollout.rollback) == (OLD_KIND, False)
+    assert (ctx.status.rollout.previous, ctx.status.rollout.rollback) == (OLD_REVISION, False)
 
 
-def test_it_is_complete_when_no_old_node_is_left() -> None:
+def test_rollout_completes_when_no_old_node_remains() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
     ctx, _ = roll_out(new, before=rollout())
     assert ctx.status.rollout is not None
     assert (phase_of(ctx), ctx.status.rollout.done) == (RolloutPhase.COMPLETE, 3)
 
 
-def test_it_is_not_complete_while_an_election_could_bring_the_last_old_node_back() -> None:
+def test_rollout_is_incomplete_until_the_removal_of_the_last_old_node_commits() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abn"]
     configs = (config(*"abcn"), config(*"abn", seqno=21))
     said = {name: answers(name, configs=configs, primary="a", acks=dict.fromkeys("abcn", 20)) for name in "abcn"}
@@ -213,14 +213,14 @@ def test_it_is_not_complete_while_an_election_could_bring_the_last_old_node_back
     assert phase_of(ctx) is RolloutPhase.REPLACING_NODE
 
 
-def test_what_is_left_to_replace_for_another_reason_is_a_rollout_of_its_own() -> None:
+def test_remaining_replacement_for_another_reason_starts_a_new_rollout() -> None:
     new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
     ctx, _ = roll_out(new, before=rollout(), replace=["b"])
     assert ctx.status.rollout is not None
     assert ctx.status.rollout.previous.image == "ccf:8", "no failure from now on leads back to what nobody runs"
 
 
-def test_a_recovery_comes_first() -> None:
+def test_recovery_suspends_an_unfinished_rollout() -> None:
     ctx = context(status(record("a"), rollout=rollout()))
     ctx.status.rollout = suspended_rollout(ctx.status)
     assert phase_of(ctx) is RolloutPhase.WAITING

@@ -29,17 +29,19 @@ from unit.domain.given import at, claim, context, made_of, quorum, record, spec,
     ],
     ids=str,
 )
-def test_what_replaces_a_node(node: NodeRecord, wanted: dict[str, Any], replaced: bool) -> None:
+def test_node_is_replaced_when_its_revision_changes_or_on_request(
+    node: NodeRecord, wanted: dict[str, Any], replaced: bool
+) -> None:
     assert is_to_be_replaced(context(status(node), spec=spec(**wanted)), node) is replaced
 
 
-def test_the_oldest_goes_first_and_the_primary_last() -> None:
+def test_oldest_node_is_replaced_first_and_the_primary_last() -> None:
     of = [made_of("a"), made_of("b", planned_at=at(9)), made_of("c", planned_at=at(5)), made_of("n", "ccf:8")]
     ctx = context(status(*of), answers=quorum("a", "b", "c", "n"), spec=spec(image="ccf:8"))
     assert [one.name for one in nodes_to_replace(ctx, view(ctx))] == ["c", "b", "a"]
 
 
-def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_from() -> None:
+def test_missing_revision_is_inferred_from_a_matching_spec_digest() -> None:
     same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
     other = made_of("b", revision=None, spec_digest="of another")
     ctx = context(status(same, other))
@@ -56,7 +58,9 @@ def test_nodes_of_an_earlier_operator_are_known_by_the_spec_they_were_planned_fr
         pytest.param("fast", "slow", "fast", False, id="a webhook has changed it"),
     ],
 )
-def test_another_storage_class(made_for: str | None, has: str, wanted: str | None, replaced: bool) -> None:
+def test_node_is_replaced_only_if_the_spec_requests_a_different_storage_class(
+    made_for: str | None, has: str, wanted: str | None, replaced: bool
+) -> None:
     node = made_of("a")
     known = status(node, volumes=[volume(node.volume, storage_class=made_for or "")])
     claims = {node.volume: claim(node.volume, storage_class=has)}

@@ -12,7 +12,9 @@ from unit.domain.given import OLD, at, context, node_id, quorum, record, status,
 
 
 @pytest.mark.parametrize(("rotten", "unhealthy"), [("", ""), ("b", "b"), ("a", ""), ("ab", "")])
-def test_a_ledger_that_has_rotted_counts_where_that_of_the_primary_is_whole(rotten: str, unhealthy: str) -> None:
+def test_damaged_ledger_makes_a_node_unhealthy_only_if_the_primary_has_an_intact_one(
+    rotten: str, unhealthy: str
+) -> None:
     nodes, rot = [record(name) for name in "abc"], LedgerCheck(at=at(0), generation=0, damage="rot")
     volumes = [volume(one.volume, check=rot if one.name in rotten else None) for one in nodes]
     ctx = context(status(*nodes, volumes=volumes), answers=quorum("a", "b", "c"))
@@ -22,7 +24,7 @@ def test_a_ledger_that_has_rotted_counts_where_that_of_the_primary_is_whole(rott
 
 
 @pytest.mark.parametrize(("lag", "replaced"), [(0, False), (4, False), (5, True), (9, True)])
-def test_a_node_that_comes_nearer_is_given_its_time(lag: int, replaced: bool) -> None:
+def test_lagging_node_is_not_replaced_while_its_lag_shrinks(lag: int, replaced: bool) -> None:
     said = quorum("a", "b", "c")
     consensus, commit = said["a"].consensus, said["a"].commit
     assert consensus is not None
@@ -38,7 +40,7 @@ def test_a_node_that_comes_nearer_is_given_its_time(lag: int, replaced: bool) ->
 
 
 @pytest.mark.parametrize(("wrong", "unhealthy"), [("", ""), ("a", "a"), ("b", "b"), ("ab", ""), ("abc", "")])
-def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -> None:
+def test_clock_skew_makes_a_node_unhealthy_only_if_most_clocks_are_correct(wrong: str, unhealthy: str) -> None:
     nodes = [record(name) for name in "abc"]
     checks = {n: LedgerCheck(at=at(0), generation=0, clock_skew_seconds=-900 if n in wrong else None) for n in "abc"}
     volumes = [volume(one.volume, check=checks[one.name]) for one in nodes]
@@ -49,7 +51,7 @@ def test_a_wrong_clock_counts_where_most_are_right(wrong: str, unhealthy: str) -
 
 
 @pytest.mark.parametrize(("checked", "replaced"), [(-3601, False), (-60, True)])
-def test_a_clock_must_be_wrong_twice(checked: int, replaced: bool) -> None:
+def test_clock_skew_must_be_measured_twice_before_a_replacement(checked: int, replaced: bool) -> None:
     node = record("a", unhealthy=Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=at(-3600)))
     check = LedgerCheck(at=at(checked), generation=0, clock_skew_seconds=900)
     ctx = context(status(node, volumes=[volume(node.volume, check=check)]), answers=quorum("a"))

@@ -1,4 +1,4 @@
-"""What somebody has written into the status: believed only as far as nodes and kubelets do not say otherwise."""
+"""The operator trusts a manually edited status only if the nodes and kubelets do not contradict it."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ KNOWN = ("a", "b", "c")
 
 
 def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: Any) -> Draft:
-    """A network that serves, the first of whose nodes has this record."""
+    """Return a serving network whose first node has this record."""
     observed = {"pods": {name: pod(name) for name in KNOWN}, "answers": quorum(*KNOWN, commit="2.20") if heard else {}}
     known = {
         key: fields.pop(key)
@@ -78,14 +78,14 @@ def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: A
 
 @pytest.mark.parametrize("evidence", [TerminationEvidence.CONTAINER_TERMINATED, TerminationEvidence.NEVER_STARTED])
 @pytest.mark.parametrize("heard", [True, False])
-def test_a_node_has_not_ended_that_runs(evidence: TerminationEvidence, heard: bool) -> None:
+def test_recorded_termination_of_a_running_node_is_revoked(evidence: TerminationEvidence, heard: bool) -> None:
     ctx = network(record("a", ended=end(evidence)), heard=heard)
     correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is None
     assert [event.reason for event in ctx.status.pending_events] == ["EndTakenBack"]
 
 
-def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced() -> None:
+def test_serving_node_recorded_as_terminated_is_neither_released_nor_replaced() -> None:
     ctx = network(record("a", ended=end(), stop="Gone", released=True))
     plan = decide(ctx.observation)
     assert not [effect for effect in plan.effects if isinstance(effect, DeletePod | ReleasePod)]
@@ -105,7 +105,9 @@ def test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced(
     ],
     ids=["it reports", "it is silent", "the word stands", "it has booted", "it is another", "not known"],
 )
-def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: Any, of: Any, taken_back: bool) -> None:
+def test_termination_is_revoked_if_the_taint_is_gone_and_the_host_has_not_rebooted(
+    there: Any, of: Any, taken_back: bool
+) -> None:
     gone = record("a", machine=of, ended=end(TerminationEvidence.OUT_OF_SERVICE))
     ctx = network(gone, heard=False, machines={"m1": there})
     correct_terminations(ctx)
@@ -121,14 +123,14 @@ def test_a_word_that_was_taken_back_does_not_stand_against_the_machine(there: An
     ],
     ids=["its kubelet says so", "another pod runs", "its kubelet does not say"],
 )
-def test_an_end_that_nothing_speaks_against_stays(ended: Any) -> None:
+def test_recorded_termination_is_kept_without_contrary_evidence(ended: Any) -> None:
     ctx = network(record("a", ended=end()), heard=False, pods={"a": ended})
     correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is not None
 
 
 @pytest.mark.parametrize("heard", [True, False])
-def test_no_node_of_a_service_is_ended_because_its_record_says_so(heard: bool) -> None:
+def test_unjustified_stop_of_a_member_node_is_revoked(heard: bool) -> None:
     plan = decide(network(record("a", stop="because"), heard=heard).observation)
     assert not [effect for effect in plan.effects if isinstance(effect, DeletePod)]
     assert plan.status.nodes[0].stop is None
@@ -138,14 +140,14 @@ def test_no_node_of_a_service_is_ended_because_its_record_says_so(heard: bool) -
 IN_RECOVERY = configuration("b", "c").model_copy(update={"service": NEW})
 
 
-def test_nor_is_one_of_the_service_that_is_being_recovered() -> None:
+def test_unjustified_stop_of_a_node_of_the_recovering_service_is_revoked() -> None:
     part = attempt(candidate("b"), winner=chosen_node("r-b"), network=configuration("a", "b"), phase="AwaitingMembers")
     ctx = network(record("a", stop="because", attempt=1), heard=False, attempt=part)
     correct_stops(ctx, view(ctx))
     assert ctx.status.nodes[0].stop is None
 
 
-def test_a_node_writes_the_generation_that_its_pod_was_made_for() -> None:
+def test_generation_is_corrected_from_the_pod() -> None:
     told, untold = record("a", generation=3), record("b", generation=3)
     correct_from_pod(told, pod("a", generation=1))
     correct_from_pod(untold, pod("b", generation=None))
@@ -164,7 +166,7 @@ def test_a_node_writes_the_generation_that_its_pod_was_made_for() -> None:
     ],
     ids=["never given away", "given away since", "its counter is wrong", "nothing on record", "one twice", "reversed"],
 )
-def test_a_ledger_ends_in_no_generation_that_was_never_given_away(
+def test_invalid_lineage_is_corrected_from_the_pvc_annotation(
     known: list[int], given: int, told: int, correct: list[int]
 ) -> None:
     annotation = VolumeAnnotation(
@@ -177,7 +179,7 @@ def test_a_ledger_ends_in_no_generation_that_was_never_given_away(
 
 
 @pytest.mark.parametrize(("command", "correct"), [(Command.RECOVER, [0, 1]), (Command.JOIN, [1])])
-def test_what_a_recovered_node_wrote_has_the_ancestors_that_its_claim_tells_of(
+def test_ancestors_of_a_recovered_generation_are_restored_from_the_pvc_annotation(
     command: Command, correct: list[int]
 ) -> None:
     annotation = VolumeAnnotation(lineage=[0, 1], next_generation=2, service_certificate=f"PEM {OLD}", service_key=OLD)
@@ -187,14 +189,14 @@ def test_what_a_recovered_node_wrote_has_the_ancestors_that_its_claim_tells_of(
     assert corrected_lineage(ctx, ctx.status.volumes[0]) == correct
 
 
-def test_volumes_without_a_service_or_a_node_are_as_good_as_unknown() -> None:
+def test_recorded_volumes_without_a_service_or_nodes_are_treated_as_orphaned() -> None:
     plan = decide(observation(status(volumes=[volume("v-a")], service=ServiceStatus()), claims={"v-a": claim("v-a")}))
     assert plan.status.reason == "VolumesFound"
     assert plan.status.volumes == []
 
 
-def test_an_attempt_of_nothing_is_set_aside_and_what_runs_is_left_alone() -> None:
-    """Where service, volumes and nodes were taken out, the status is as good as gone."""
+def test_attempt_in_an_otherwise_empty_status_is_ended_without_deleting_pods() -> None:
+    """A status without its service, volumes and nodes is treated as lost."""
     left = NetworkStatus(attempt=attempt(candidate("a")), counters=Counters(next_node=100, next_volume=100))
     name = f"bank-{UID[:5]}-0"
     observed = observation(left, pods={name: pod(name)}, config_maps=frozenset({name}), claims={"v-a": claim("v-a")})
@@ -205,7 +207,7 @@ def test_an_attempt_of_nothing_is_set_aside_and_what_runs_is_left_alone() -> Non
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod | DeleteConfigMap)]
 
 
-STAYS: dict[str, Draft] = {
+PLAUSIBLE_STOPS: dict[str, Draft] = {
     "Kubernetes was asked already": network(record("a", stop="x"), pods={"a": pod("a", deleting=True)}),
     "the members have removed it": network(
         record("a", stop="Retired"),
@@ -225,21 +227,21 @@ STAYS: dict[str, Draft] = {
 }
 
 
-@pytest.mark.parametrize("why", STAYS)
-def test_a_stop_that_may_be_right_stays(why: str) -> None:
-    ctx = STAYS[why]
+@pytest.mark.parametrize("why", PLAUSIBLE_STOPS)
+def test_plausible_stop_is_kept(why: str) -> None:
+    ctx = PLAUSIBLE_STOPS[why]
     correct_stops(ctx, view(ctx))
     assert ctx.status.nodes[0].stop is not None
 
 
-def marked(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
+def with_mark(tx_id: str, seen_at: float = -60) -> dict[str, Any]:
     return {"high_water_mark": HighWaterMark(tx_id=tx_id, service=OLD, seen_at=at(seen_at))}
 
 
 @pytest.mark.parametrize("tx_id", ["2.21", "3.1", "999.1"])
 @pytest.mark.parametrize("seen_at", [-60, 3600])
-def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float) -> None:
-    ctx = network(record("a"), **marked(tx_id, seen_at))
+def test_high_water_mark_above_the_commit_of_every_node_is_corrected(tx_id: str, seen_at: float) -> None:
+    ctx = network(record("a"), **with_mark(tx_id, seen_at))
     correct_high_water_mark(ctx, view(ctx))
     mark = ctx.status.high_water_mark
     assert mark is not None
@@ -250,15 +252,15 @@ def test_a_mark_that_nobody_has_reached_is_taken_back(tx_id: str, seen_at: float
 @pytest.mark.parametrize(
     "fields",
     [
-        marked("2.20"),
-        marked("2.21", -5),
-        {**marked("2.21"), "answers": quorum("a", "b", members=KNOWN, commit="2.20")},
-        {**marked("2.21"), "answers": quorum(*KNOWN, commit="2.20", view=3)},
-        {**marked("2.21"), "answers": {}},
+        with_mark("2.20"),
+        with_mark("2.21", -5),
+        {**with_mark("2.21"), "answers": quorum("a", "b", members=KNOWN, commit="2.20")},
+        {**with_mark("2.21"), "answers": quorum(*KNOWN, commit="2.20", view=3)},
+        {**with_mark("2.21"), "answers": {}},
     ],
     ids=["it is right", "just now", "one is silent", "a new primary", "nobody answers"],
 )
-def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
+def test_plausible_high_water_mark_is_kept(fields: dict[str, Any]) -> None:
     ctx = network(record("a"), **fields)
     before = ctx.status.high_water_mark
     assert before is not None
@@ -268,13 +270,13 @@ def test_a_mark_that_may_be_right_stays(fields: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(("seqno", "after", "forgotten"), [(21, 60, True), (20, 60, False), (21, 5, False)])
-def test_a_configuration_beyond_all_that_was_committed_is_forgotten(seqno: int, after: float, forgotten: bool) -> None:
+def test_configuration_beyond_the_commit_point_is_discarded(seqno: int, after: float, forgotten: bool) -> None:
     ctx = network(record("a"), after, configuration=configuration(*KNOWN, seqno=seqno))
     correct_configuration(ctx, view(ctx))
     assert (ctx.status.configuration is None) is forgotten
 
 
-def test_it_is_written_anew_from_what_the_primary_says() -> None:
+def test_discarded_configuration_is_rebuilt_from_the_primary() -> None:
     known = configuration("a", "x", "y", seqno=10**9)
     plan = decide(network(record("a"), 60, configuration=known).observation)
     assert plan.status.configuration is not None
@@ -282,7 +284,7 @@ def test_it_is_written_anew_from_what_the_primary_says() -> None:
     assert plan.status.configuration.nodes == sorted(map(node_id, KNOWN))
 
 
-def test_a_primary_that_has_not_committed_in_its_view_says_nothing_against_it() -> None:
+def test_configuration_is_kept_until_the_primary_has_committed_in_its_view() -> None:
     configs = (config(*KNOWN),)
     said = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
     ctx = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
@@ -290,7 +292,7 @@ def test_a_primary_that_has_not_committed_in_its_view_says_nothing_against_it() 
     assert ctx.status.configuration is not None
 
 
-def test_a_mark_that_does_not_parse_does_not_wedge_the_loop() -> None:
+def test_unparsable_high_water_mark_does_not_crash_the_reconcile() -> None:
     observed = network(record("a")).observation
     broken = observed.status.model_copy(
         update={"high_water_mark": HighWaterMark(tx_id="x", service=OLD, seen_at=START)}
@@ -299,23 +301,25 @@ def test_a_mark_that_does_not_parse_does_not_wedge_the_loop() -> None:
     assert plan.status.outdated is not None or plan.status.high_water_mark != broken.high_water_mark
 
 
-BEGUN = Start(token=numbered_token(UID, 1, OLD), attempt=1, decision="drill", at=at(0), ending_since=at(0))
-DECIDED = decision_to_start(BEGUN)
+RECOVERY_START = Start(token=numbered_token(UID, 1, OLD), attempt=1, decision="drill", at=at(0), ending_since=at(0))
+START_DECISION = decision_to_start(RECOVERY_START)
 
 
 @pytest.mark.parametrize(
     ("decisions", "believed"),
     [
-        ([DECIDED], True),
+        ([START_DECISION], True),
         ([], False),
-        ([DECIDED.model_copy(update={"name": "another"})], False),
-        ([DECIDED.model_copy(update={"action": Action.APPROVE.value})], False),
-        ([DECIDED.model_copy(update={"state": DecisionState.REFUSED})], False),
+        ([START_DECISION.model_copy(update={"name": "another"})], False),
+        ([START_DECISION.model_copy(update={"action": Action.APPROVE.value})], False),
+        ([START_DECISION.model_copy(update={"state": DecisionState.REFUSED})], False),
     ],
     ids=["decided", "by nobody", "by another decision", "by an approval", "refused"],
 )
-def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[DecisionRecord], believed: bool) -> None:
-    ctx = network(record("a"), after=3600, start=BEGUN, decisions=decisions)
+def test_recovery_start_without_a_matching_decision_stops_no_node(
+    decisions: list[DecisionRecord], believed: bool
+) -> None:
+    ctx = network(record("a"), after=3600, start=RECOVERY_START, decisions=decisions)
     plan = decide(ctx.observation)
     assert (plan.status.start is not None) == believed
     assert any(isinstance(effect, DeletePod) for effect in plan.effects) == believed
@@ -329,8 +333,8 @@ def test_no_node_is_ended_for_a_start_that_nobody_has_decided(decisions: list[De
     ],
     ids=["its attempt is a past one", "its service was recovered"],
 )
-def test_nor_once_more_for_one_that_is_over(over: dict[str, Any]) -> None:
-    observed = network(record("a"), after=3600, start=BEGUN, decisions=[DECIDED]).observation
+def test_start_of_a_finished_recovery_is_revoked(over: dict[str, Any]) -> None:
+    observed = network(record("a"), after=3600, start=RECOVERY_START, decisions=[START_DECISION]).observation
     ctx = Draft.of(replace(observed, status=observed.status.model_copy(update=over)))
     correct_start(ctx)
     assert ctx.status.start is None
@@ -345,14 +349,14 @@ ADOPTED = Adopted(decision="adopt", at=START)
     [([record("a")], False), ([], True), ([record("r-a", attempt=1)], True)],
     ids=["a node of the service is on record", "none is", "a candidate is"],
 )
-def test_an_adoption_is_over_once_the_service_has_nodes(nodes: list[NodeRecord], goes_on: bool) -> None:
+def test_adoption_ends_once_the_service_has_nodes(nodes: list[NodeRecord], goes_on: bool) -> None:
     ctx = Draft.of(observation(status(*nodes, adopted=ADOPTED)))
     correct_adoption(ctx)
     assert (ctx.status.adopted is not None) is goes_on
 
 
-def told_id(of: str, **fields: Any) -> dict[str, Any]:
-    """What the claim of `v-a` says of the node that wrote gen-0."""
+def annotated_with_id(of: str, **fields: Any) -> dict[str, Any]:
+    """Return PVCs in which the annotation of `v-a` names this node as the writer of gen-0."""
     annotation = VolumeAnnotation(
         **{
             "network_uid": UID,
@@ -368,13 +372,13 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("known", "observed", "correct"),
     [
-        ("f" * 64, told_id("a"), node_id("a")),
+        ("f" * 64, annotated_with_id("a"), node_id("a")),
         ("f" * 64, {}, "f" * 64),
-        ("f" * 64, told_id("a", lineage=[1]), "f" * 64),
-        ("f" * 64, told_id("a", network_uid="another"), "f" * 64),
-        ("f" * 64, told_id("b"), "f" * 64),
-        ("f" * 64, told_id("x"), "f" * 64),
-        (node_id("a"), told_id("x"), node_id("a")),
+        ("f" * 64, annotated_with_id("a", lineage=[1]), "f" * 64),
+        ("f" * 64, annotated_with_id("a", network_uid="another"), "f" * 64),
+        ("f" * 64, annotated_with_id("b"), "f" * 64),
+        ("f" * 64, annotated_with_id("x"), "f" * 64),
+        (node_id("a"), annotated_with_id("x"), node_id("a")),
     ],
     ids=[
         "its claim knows it",
@@ -386,7 +390,9 @@ def told_id(of: str, **fields: Any) -> dict[str, Any]:
         "it is right",
     ],
 )
-def test_a_node_has_the_id_that_its_claim_knows_it_by(known: str, observed: dict[str, Any], correct: str) -> None:
+def test_wrong_node_id_is_corrected_from_a_matching_pvc_annotation(
+    known: str, observed: dict[str, Any], correct: str
+) -> None:
     ctx = network(record("a", node_id=known), heard=False, **observed)
     correct_node_ids(ctx)
     assert ctx.status.nodes[0].node_id == correct

@@ -1,4 +1,4 @@
-"""A network that lost its status while its nodes run: it is rebuilt only where nothing is in doubt."""
+"""If a network loses its status while its nodes run, the operator rebuilds it only from unambiguous evidence."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from unit.simulation.ccf_model import OPEN
 from unit.simulation.history import History
 from unit.simulation.scenarios import kill, names, opened
 
-WORK = CreateNode | CreateClaim | DeletePod | ReleasePod | DeleteConfigMap
+POD_AND_VOLUME_EFFECTS = CreateNode | CreateClaim | DeletePod | ReleasePod | DeleteConfigMap
 
 
-def lost(recovered: bool = False) -> Observation:
-    """What a pass shows of three nodes of an open service after its status was wiped."""
+def with_lost_status(recovered: bool = False) -> Observation:
+    """Return an observation of an open three-node service after its status was erased."""
     history = opened()
     if recovered:
         kill(history)
@@ -65,12 +65,12 @@ def with_annotation(observation: Observation, **fields: Any) -> Observation:
 
 
 @pytest.mark.parametrize("recovered", [False, True])
-def test_it_goes_on_as_if_nothing_had_happened(recovered: bool) -> None:
-    observation = lost(recovered)
+def test_lost_status_is_rebuilt_without_changing_pods_or_volumes(recovered: bool) -> None:
+    observation = with_lost_status(recovered)
     plan = decide(observation)
     status = plan.status
     assert (status.phase, status.next_step) == (Phase.RUNNING, "")
-    assert [effect for effect in plan.effects if isinstance(effect, WORK)] == []
+    assert [effect for effect in plan.effects if isinstance(effect, POD_AND_VOLUME_EFFECTS)] == []
     assert {record.node_id for record in status.nodes} == set(
         status.configuration.nodes if status.configuration else ()
     )
@@ -80,8 +80,8 @@ def test_it_goes_on_as_if_nothing_had_happened(recovered: bool) -> None:
     assert "StatusResumed" in {event.reason for event in status.pending_events}
 
 
-def test_clients_go_on_being_told_of_the_service_before_however_late_it_is_said() -> None:
-    observation = lost(recovered=True)
+def test_previous_certificate_is_restored_even_if_nodes_report_it_late() -> None:
+    observation = with_lost_status(recovered=True)
     known = decide(observation).status.service.previous_certificate
     assert known is not None
     untold = {name: replace(said, previous_identity=None) for name, said in observation.answers.items()}
@@ -93,8 +93,8 @@ def test_clients_go_on_being_told_of_the_service_before_however_late_it_is_said(
     assert decide(replace(observation, status=given_up)).status.service.previous_certificate == known
 
 
-def test_no_name_and_no_generation_is_given_again() -> None:
-    observation = lost()
+def test_rebuilt_status_reuses_no_name_or_generation() -> None:
+    observation = with_lost_status()
     status = decide(observation).status
     numbers = [int(name.rpartition("-")[2]) for name in (*observation.pods, *observation.claims)]
     assert status.counters.next_node > max(numbers)
@@ -102,7 +102,7 @@ def test_no_name_and_no_generation_is_given_again() -> None:
     assert all(volume.next_generation > max(volume.lineage) + 1 for volume in status.volumes)
 
 
-def test_a_member_that_is_dead_is_known_by_what_its_claim_says() -> None:
+def test_terminated_member_is_identified_from_its_pvc_annotation() -> None:
     history = opened()
     history.settle()
     dead = names(history)[2]
@@ -119,7 +119,7 @@ def test_a_member_that_is_dead_is_known_by_what_its_claim_says() -> None:
     assert f"remove_node {record.node_id}" in status.next_step
 
 
-def test_a_service_that_was_not_open_yet_is_taken_up_once_it_is() -> None:
+def test_status_of_an_unopened_service_is_rebuilt_once_it_opens() -> None:
     history = History()
     history.settle()
     leader = history.leader()
@@ -159,29 +159,29 @@ IN_DOUBT: dict[str, Callable[[Observation], Observation]] = {
 
 
 @pytest.mark.parametrize("doubt", IN_DOUBT.values(), ids=IN_DOUBT.keys())
-def test_in_doubt_a_person_is_asked_and_nothing_is_touched(doubt: Callable[[Observation], Observation]) -> None:
-    plan = decide(doubt(lost()))
+def test_ambiguous_state_blocks_the_rebuild_and_changes_nothing(doubt: Callable[[Observation], Observation]) -> None:
+    plan = decide(doubt(with_lost_status()))
     assert plan.status.phase is Phase.BLOCKED
     assert plan.status.next_step
     assert plan.status.nodes == []
-    assert [effect for effect in plan.effects if isinstance(effect, WORK)] == []
+    assert [effect for effect in plan.effects if isinstance(effect, POD_AND_VOLUME_EFFECTS)] == []
 
 
-def test_people_are_told_that_it_may_come_back_by_itself(wording) -> None:
-    status = decide(silent(lost(), 1, 2)).status
+def test_blocked_rebuild_reports_that_it_may_resume_automatically(wording) -> None:
+    status = decide(silent(with_lost_status(), 1, 2)).status
     assert status.reason == "VolumesFound"
     assert status.message == wording
     assert status.next_step == wording
 
 
-def test_a_winner_whose_ancestors_are_not_known_is_not_taken_up() -> None:
-    observation = lost(recovered=True)
+def test_status_is_not_rebuilt_if_the_lineage_of_the_winner_is_unknown() -> None:
+    observation = with_lost_status(recovered=True)
     silenced = {name: replace(claim, annotations={}) for name, claim in observation.claims.items()}
     assert decide(replace(observation, claims=silenced)).status.reason == "VolumesFound"
 
 
-def test_claims_that_others_have_left_were_decided_about() -> None:
-    observation = lost()
+def test_rebuild_marks_pvcs_of_other_networks_as_ignored() -> None:
+    observation = with_lost_status()
     another = replace(next(iter(observation.claims.values())), name="bank-ledger-99999-0", uid="another", labels={})
     status = decide(
         replace(observation, claims={**observation.claims, another.name: replace(another, annotations={})})
@@ -190,7 +190,7 @@ def test_claims_that_others_have_left_were_decided_about() -> None:
     assert status.ignored == ["another"]
 
 
-def test_only_a_status_that_knows_nothing_is_written_anew() -> None:
+def test_existing_status_is_not_rebuilt() -> None:
     history = opened()
     history.settle()
     before = history.status
@@ -198,8 +198,8 @@ def test_only_a_status_that_knows_nothing_is_written_anew() -> None:
     assert decide(history.observe()).status.counters == before.counters
 
 
-def test_pods_of_others_and_pods_that_read_volumes_are_no_nodes() -> None:
-    observation = lost()
+def test_foreign_pods_and_scanner_pods_get_no_node_record() -> None:
+    observation = with_lost_status()
     pods = list(observation.pods.values())
     pods[0] = replace(pods[0], owner_uid="another")
     pods[1] = replace(pods[1], labels={**pods[1].labels, ROLE: Role.SCANNER.value})

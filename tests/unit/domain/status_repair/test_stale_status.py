@@ -1,4 +1,4 @@
-"""Whether a status is older than what is found: each thing that proves it, and what only looks like it."""
+"""Evidence that a status is older than the cluster's state, and similar cases that are harmless."""
 
 from __future__ import annotations
 
@@ -49,10 +49,10 @@ from unit.domain.given import (
 KNOWN = ("a", "b", "c")
 OF_NEW = configuration(*KNOWN).model_copy(update={"service": NEW})
 LATE = f"bank-{UID[:5]}-7"
-"""A node below the counter."""
-BEYOND = f"bank-{UID[:5]}-100"
-"""One that was never planned, as the status has it."""
-TOUCHES = (
+"""A node name whose number is below the counter."""
+UNASSIGNED = f"bank-{UID[:5]}-100"
+"""A node name that, according to the status, was never assigned."""
+MUTATING_EFFECTS = (
     fx.CreateClaim
     | fx.AnnotateClaim
     | fx.CreateNode
@@ -75,18 +75,18 @@ TOUCHES = (
 
 
 def running(**fields: Any) -> Observation:
-    """A network of three nodes that serves, all as the status has it."""
+    """Return an observation of a serving three-node network that matches its status."""
     of = status(*map(record, KNOWN), **{"configuration": configuration(*KNOWN), **fields})
     return observation(of, answers=quorum(*KNOWN))
 
 
 def silent(**fields: Any) -> Observation:
-    """The same, and nobody answers."""
+    """Return the same observation as `running`, but no node responds."""
     return replace(running(**fields), answers={})
 
 
 def adopting(**fields: Any) -> Observation:
-    """A person has adopted the volumes, and none of the nodes that wrote them is on record."""
+    """Return an observation of adopted volumes. The nodes that wrote them have no records."""
     observed = silent(adopted=Adopted(decision="adopt", at=START, network_uids=[UID]), **fields)
     return replace(observed, status=observed.status.model_copy(update={"nodes": []}), pods={})
 
@@ -102,8 +102,8 @@ def annotation_with(**fields: Any) -> VolumeAnnotation:
     return VolumeAnnotation(**{**known, **fields})
 
 
-def told(observed: Observation, volume: str = "v-a", **fields: Any) -> Observation:
-    """What a claim says."""
+def with_annotation(observed: Observation, volume: str = "v-a", **fields: Any) -> Observation:
+    """Return the observation with an annotation on the PVC of `volume`."""
     annotated = replace(
         observed.claims[volume], annotations={labels.VOLUME_ANNOTATION: write_annotation(annotation_with(**fields))}
     )
@@ -134,35 +134,41 @@ def in_an_attempt(*candidates: str, **fields: Any) -> NetworkStatus:
 
 
 def without_a_record(**fields: Any) -> Observation:
-    """Somebody has taken the record of node `a` out of the status; its pod is there, which wrote on `v-a`."""
+    """Return an observation in which the record of `a` was removed. Its pod, which wrote to `v-a`, still exists."""
     of = running().status.model_copy(update={"nodes": [record("b"), record("c")]}, deep=True)
     return with_pod(observation(of), "a", **{"claim": "v-a", "generation": 0, **fields})
 
 
-NEWER: dict[str, Observation] = {
+OUTDATED_CASES: dict[str, Observation] = {
     "a pod of a number never planned, though it has ended": with_pod(
-        silent(), BEYOND, ccf=ContainerView(started_at=START, terminated=Terminated(0))
+        silent(), UNASSIGNED, ccf=ContainerView(started_at=START, terminated=Terminated(0))
     ),
     "a pod that runs and is on no record": with_pod(silent(), LATE),
     "a pod that runs under the name of another": with_pod(silent(), "a", uid="another"),
     "a pod that serves and is on no record": replace(
         with_pod(silent(), LATE), answers={LATE: answers(LATE, primary=LATE)}
     ),
-    "a ConfigMap of a number never planned": replace(silent(), config_maps=frozenset({BEYOND})),
+    "a ConfigMap of a number never planned": replace(silent(), config_maps=frozenset({UNASSIGNED})),
     "a claim of a number never planned": with_claim(silent(), f"bank-ledger-{UID[:5]}-100"),
     "a claim that is on no record": with_claim(silent(), f"bank-ledger-{UID[:5]}-7"),
-    "a claim that knows of a later service": told(silent(), service_key=NEW, recovery_count=1),
-    "a claim that knows of another service": told(silent(), service_key=NEW),
-    "a claim whose ledger goes on": told(silent(), lineage=[0, 1], next_generation=1),
-    "a claim that knows of later generations": told(silent(), next_generation=2),
-    "a claim that knows of later nodes": told(silent(), next_node=101),
-    "a claim that knows of later volumes": told(silent(), next_volume=101),
-    "a claim that knows of a later configuration": told(silent(), configuration=configuration(*KNOWN, seqno=11)),
-    "a claim that knows of another configuration at that seqno": told(silent(), configuration=configuration("a")),
-    "a claim that knows another count of recoveries of that service": told(silent(service=service(recovery_count=3))),
-    "a claim that knows that the service was open": told(silent(service=service(opened_at=None))),
+    "a claim that knows of a later service": with_annotation(silent(), service_key=NEW, recovery_count=1),
+    "a claim that knows of another service": with_annotation(silent(), service_key=NEW),
+    "a claim whose ledger goes on": with_annotation(silent(), lineage=[0, 1], next_generation=1),
+    "a claim that knows of later generations": with_annotation(silent(), next_generation=2),
+    "a claim that knows of later nodes": with_annotation(silent(), next_node=101),
+    "a claim that knows of later volumes": with_annotation(silent(), next_volume=101),
+    "a claim that knows of a later configuration": with_annotation(
+        silent(), configuration=configuration(*KNOWN, seqno=11)
+    ),
+    "a claim that knows of another configuration at that seqno": with_annotation(
+        silent(), configuration=configuration("a")
+    ),
+    "a claim that knows another count of recoveries of that service": with_annotation(
+        silent(service=service(recovery_count=3))
+    ),
+    "a claim that knows that the service was open": with_annotation(silent(service=service(opened_at=None))),
     "no certificate on record": silent(service=service(certificate=None)),
-    "a claim that knows of a service where none is on record": told(silent(service=ServiceStatus())),
+    "a claim that knows of a service where none is on record": with_annotation(silent(service=ServiceStatus())),
     "clients that know of a later service": replace(silent(), identity=IdentityView(NEW, 1)),
     "clients that know of another service": replace(silent(), identity=IdentityView(NEW, 0)),
     "clients that know of a service where the first is being started": replace(
@@ -223,16 +229,16 @@ NEWER: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("what", NEWER)
-def test_nothing_is_decided_from_a_status_that_is_older(what: str) -> None:
-    observed = NEWER[what]
+@pytest.mark.parametrize("what", OUTDATED_CASES)
+def test_outdated_status_blocks_the_network_and_changes_no_workload(what: str) -> None:
+    observed = OUTDATED_CASES[what]
     plan = decide(observed)
     assert (plan.status.phase, plan.status.reason) == (Phase.BLOCKED, "StatusOutdated")
     assert plan.status.outdated is not None
     assert plan.status.outdated.evidence
     assert plan.status.outdated.evidence[0].what in plan.status.message
     assert "kubectl" in plan.status.next_step
-    assert [effect for effect in plan.effects if isinstance(effect, TOUCHES)] == []
+    assert [effect for effect in plan.effects if isinstance(effect, MUTATING_EFFECTS)] == []
     assert any(isinstance(effect, fx.ApplyNetworkPolicy) for effect in plan.effects), "what runs is still asked"
     assert "StatusOutdated" in {event.reason for event in plan.status.pending_events}
     assert plan.status.nodes == observed.status.nodes, "a person may put the newest one back"
@@ -253,21 +259,23 @@ def test_nothing_is_decided_from_a_status_that_is_older(what: str) -> None:
     ],
     ids=["sound", "nothing to read", "the chosen one is missing", "one twice", "what it writes", "never given away"],
 )
-def test_an_attempt_knows_whom_it_has_chosen_and_what_it_reads(candidates: list[Candidate], where: str | None) -> None:
-    """Its generations are the ledger of the service once that is open."""
+def test_attempt_with_a_missing_winner_or_an_invalid_lineage_is_outdated(
+    candidates: list[Candidate], where: str | None
+) -> None:
+    """The winner's generations become the ledger of the service when it opens."""
     of = in_an_attempt("a", "b").model_copy(update={"configuration": configuration(*KNOWN)})
     of.attempt = attempt(*candidates, winner=chosen_node("r-a"), phase="Joining")
     found = {one.where for one in find_evidence(Draft.of(observation(of)))}
     assert found == ({where} if where is not None else set())
 
 
-def test_claims_that_a_person_has_adopted_are_not_held_against_the_status_for_their_counts() -> None:
-    observed = told(adopting(service=service(recovery_count=3)))
+def test_recovery_count_on_adopted_pvcs_does_not_make_the_status_outdated() -> None:
+    observed = with_annotation(adopting(service=service(recovery_count=3)))
     assert decide(observed).status.outdated is None
 
 
-def test_a_claim_that_names_another_service_than_the_one_that_serves_is_corrected() -> None:
-    plan = decide(told(running(), service_key=NEW))
+def test_pvc_annotation_that_contradicts_the_running_service_is_corrected() -> None:
+    plan = decide(with_annotation(running(), service_key=NEW))
     assert plan.status.outdated is None
     [written] = [
         read_annotation(one.annotation)
@@ -278,9 +286,9 @@ def test_a_claim_that_names_another_service_than_the_one_that_serves_is_correcte
     assert written.service_key == OLD
 
 
-@pytest.mark.parametrize("what", NEWER)
-def test_it_goes_on_once_nothing_is_newer_any_more(what: str) -> None:
-    was = decide(NEWER[what]).status
+@pytest.mark.parametrize("what", OUTDATED_CASES)
+def test_network_resumes_once_the_status_is_current_again(what: str) -> None:
+    was = decide(OUTDATED_CASES[what]).status
     newest = running().status.model_copy(update={"outdated": None, "counters": was.counters})
     goes_on = decide(replace(running(), status=newest))
     assert goes_on.status.outdated is None
@@ -288,7 +296,7 @@ def test_it_goes_on_once_nothing_is_newer_any_more(what: str) -> None:
     assert goes_on.status.counters.next_node >= was.counters.next_node
 
 
-AS_IT_SHOULD_BE: dict[str, Observation] = {
+HARMLESS_CASES: dict[str, Observation] = {
     "all is as it should be": running(),
     "no configuration on record, and a primary tells of it": observation(
         status(*map(record, KNOWN)), answers=quorum(*KNOWN)
@@ -304,18 +312,20 @@ AS_IT_SHOULD_BE: dict[str, Observation] = {
         answers=quorum("a", members=("a",)),
     ),
     "no certificate on record, and a primary tells it": running(service=service(certificate=None)),
-    "another configuration at that seqno is told of, and a primary knows": told(
+    "another configuration at that seqno is told of, and a primary knows": with_annotation(
         running(), configuration=configuration("a")
     ),
-    "the configuration on record is told of in another order": told(
+    "the configuration on record is told of in another order": with_annotation(
         silent(), configuration=configuration(*KNOWN[::-1])
     ),
-    "claims say what is on record": told(running(), next_node=100, next_volume=100, high_water_mark="2.10"),
-    "a claim says what was before the last recovery": told(
+    "claims say what is on record": with_annotation(running(), next_node=100, next_volume=100, high_water_mark="2.10"),
+    "a claim says what was before the last recovery": with_annotation(
         silent(service=service(public_key=NEW, recovery_count=1), configuration=OF_NEW), recovery_count=0
     ),
-    "a claim is of an earlier network": told(running(), network_uid="another", recovery_count=7, next_node=900),
-    "a pod is of an earlier network": with_pod(running(), BEYOND, owner_uid="another"),
+    "a claim is of an earlier network": with_annotation(
+        running(), network_uid="another", recovery_count=7, next_node=900
+    ),
+    "a pod is of an earlier network": with_pod(running(), UNASSIGNED, owner_uid="another"),
     "a claim of an earlier network is there": with_claim(running(), "x", labels={labels.NETWORK_UID: "another"}),
     "a ignored claim is there": with_claim(running(ignored=["uid-x"]), "x"),
     "a late pod that never started": with_pod(running(), LATE, ccf=ContainerView(), stage=ContainerView(running=True)),
@@ -351,7 +361,7 @@ AS_IT_SHOULD_BE: dict[str, Observation] = {
         silent(service=service(opened_at=None), ignored=[NEW]), identity=IdentityView(NEW, 1)
     ),
     "a person has decided about what the claims say": replace(
-        told(adopting(), service_key=NEW, recovery_count=1),
+        with_annotation(adopting(), service_key=NEW, recovery_count=1),
         identity=IdentityView(NEW, 1),
     ),
     "a node on record is refused for what another on record has claimed": staged(
@@ -366,23 +376,25 @@ AS_IT_SHOULD_BE: dict[str, Observation] = {
         refused({"generation": 1, "node": "b"}),
     ),
     "`stage` says nothing that reads": staged(silent(), ContainerView(terminated=Terminated(6, message="?"))),
-    "the reading of a volume that shows nothing has left numbers out": told(running(), next_generation=101, final=True),
+    "the reading of a volume that shows nothing has left numbers out": with_annotation(
+        running(), next_generation=101, final=True
+    ),
 }
 
 
-@pytest.mark.parametrize("what", AS_IT_SHOULD_BE)
-def test_what_only_looks_like_it_stops_nothing(what: str) -> None:
-    assert decide(AS_IT_SHOULD_BE[what]).status.outdated is None
+@pytest.mark.parametrize("what", HARMLESS_CASES)
+def test_harmless_difference_does_not_make_the_status_outdated(what: str) -> None:
+    assert decide(HARMLESS_CASES[what]).status.outdated is None
 
 
-def test_nothing_that_runs_is_ended_for_want_of_a_record() -> None:
+def test_running_pod_without_a_record_is_not_deleted() -> None:
     plan = decide(with_pod(running(), LATE))
     assert not [effect for effect in plan.effects if isinstance(effect, fx.DeletePod | fx.ReleasePod)]
 
 
-def test_what_a_claim_or_a_node_shows_to_be_given_away_is_never_given_again() -> None:
-    observed = told(
-        replace(silent(), config_maps=frozenset({BEYOND})), next_generation=7, next_node=300, next_volume=250
+def test_counters_are_raised_to_the_values_on_pvcs_and_never_lowered() -> None:
+    observed = with_annotation(
+        replace(silent(), config_maps=frozenset({UNASSIGNED})), next_generation=7, next_node=300, next_volume=250
     )
     found = decide(observed).status
     assert found.counters.next_node >= 300
@@ -395,7 +407,7 @@ def test_what_a_claim_or_a_node_shows_to_be_given_away_is_never_given_again() ->
 
 
 @pytest.mark.parametrize("edited", ["counters", "generations"])
-def test_counters_below_what_the_records_show_are_raised(edited: str) -> None:
+def test_counters_below_the_recorded_names_and_generations_are_raised(edited: str) -> None:
     named = [record(f"bank-{UID[:5]}-{n}", volume=f"bank-ledger-{UID[:5]}-{n}") for n in range(3)]
     of = status(*named, configuration=configuration(*(one.name for one in named)))
     if edited == "counters":
@@ -412,8 +424,8 @@ def test_counters_below_what_the_records_show_are_raised(edited: str) -> None:
 @pytest.mark.parametrize(
     "action", [Action.START, Action.APPROVE, Action.RESUME, Action.ABORT, Action.PIN, Action.EXCLUDE]
 )
-def test_what_is_decided_from_an_old_status_is_refused(action: Action, wording) -> None:
-    observed = told(silent(), service_key=NEW, recovery_count=1)
+def test_recovery_decision_is_refused_while_the_status_is_outdated(action: Action, wording) -> None:
+    observed = with_annotation(silent(), service_key=NEW, recovery_count=1)
     spec = CCFRecoveryDecisionSpec(network="bank", token="start-0", action=action, volume=None)
     plan = decide(replace(observed, decisions=(DecisionView("word", "uid-word", at(0), spec),)))
     [answer] = [effect for effect in plan.effects if isinstance(effect, fx.AnswerDecision)]
@@ -421,20 +433,20 @@ def test_what_is_decided_from_an_old_status_is_refused(action: Action, wording) 
     assert answer.message == wording
 
 
-def test_a_pod_that_answers_is_told_from_one_on_record_by_its_uid() -> None:
-    """The pod of a node that is on record may have been made anew under its name."""
+def test_unstarted_pod_with_a_recorded_name_and_another_uid_does_not_outdate_the_status() -> None:
+    """The pod of a recorded node may have been recreated with the same name."""
     observed = with_pod(running(), "a", uid="another", ccf=ContainerView(), stage=ContainerView())
     assert decide(observed).status.outdated is None
 
 
-def test_a_network_that_is_deleted_writes_nothing_older_on_its_way() -> None:
-    observed = replace(told(silent(), service_key=NEW, recovery_count=1), deleting=True)
+def test_network_deletion_does_not_overwrite_a_newer_pvc_annotation() -> None:
+    observed = replace(with_annotation(silent(), service_key=NEW, recovery_count=1), deleting=True)
     written = [effect.volume for effect in decide(observed).effects if isinstance(effect, fx.AnnotateClaim)]
     assert "v-a" not in written
     assert written
 
 
-def test_a_status_that_was_found_to_be_older_is_not_the_last_word_on_its_volumes() -> None:
+def test_outdated_status_does_not_mark_pvc_annotations_as_final() -> None:
     outdated = Outdated(since=START, next_node=100, next_volume=100)
     plan = decide(replace(silent(outdated=outdated), deleting=True))
     written = [json.loads(effect.annotation) for effect in plan.effects if isinstance(effect, fx.AnnotateClaim)]
@@ -442,8 +454,8 @@ def test_a_status_that_was_found_to_be_older_is_not_the_last_word_on_its_volumes
     assert {one["final"] for one in written} == {False}
 
 
-def test_what_stops_a_ledger_from_going_is_told_all_the_same() -> None:
-    """Whoever is on record does not count then: any volume with a ledger may be needed."""
+def test_outdated_status_advises_retaining_every_volume_that_is_being_deleted() -> None:
+    """The node records are unreliable in this state, so any volume with a ledger may be needed."""
     of = status(volumes=silent().status.volumes, configuration=configuration(*KNOWN))
     going = {name: claim(name, deleting=True) for name in silent().claims}
     plan = decide(observation(of, claims=going, answers={}))
@@ -451,24 +463,26 @@ def test_what_stops_a_ledger_from_going_is_told_all_the_same() -> None:
     assert "kubectl patch pv pv-v-a pv-v-b pv-v-c" in plan.status.next_step
 
 
-def test_how_a_pod_is_let_go_whose_end_nobody_reports_is_told() -> None:
-    """To delete it once more changes nothing, and no volume is read while it may run."""
+def test_next_step_suggests_a_patch_for_a_deleted_pod_with_no_reported_termination() -> None:
+    """Deleting the pod again has no effect, and no volume is scanned while the pod may be running."""
     given_up = {"deleting": True, "phase": "Failed", "ccf": ContainerView(), "stage": ContainerView()}
-    remedy = decide(with_pod(silent(), BEYOND, **given_up)).status.next_step
-    assert f"kubectl -n default patch pod {BEYOND} --type json" in remedy
-    assert f"delete pod {BEYOND}" not in remedy
-    assert "patch pod" not in decide(with_pod(silent(), BEYOND, **{**given_up, "phase": "Running"})).status.next_step
+    remedy = decide(with_pod(silent(), UNASSIGNED, **given_up)).status.next_step
+    assert f"kubectl -n default patch pod {UNASSIGNED} --type json" in remedy
+    assert f"delete pod {UNASSIGNED}" not in remedy
+    assert (
+        "patch pod" not in decide(with_pod(silent(), UNASSIGNED, **{**given_up, "phase": "Running"})).status.next_step
+    )
 
 
-def test_many_pieces_of_evidence_are_counted(wording) -> None:
+def test_message_counts_the_evidence_that_it_omits(wording) -> None:
     observed = replace(silent(), config_maps=frozenset(f"bank-{UID[:5]}-{n}" for n in range(100, 120)))
     assert "14" in decide(observed).status.message
     assert decide(observed).status.message == wording
 
 
-def test_what_is_being_taken_away_is_told_of_meanwhile() -> None:
+def test_terminating_pvcs_are_reported_while_the_status_is_outdated() -> None:
     observed = with_claim(silent(outdated=Outdated(since=START, next_node=100, next_volume=100)), "v-a", deleting=True)
-    plan = decide(told(observed, volume="v-b", service_key=NEW, recovery_count=1))
+    plan = decide(with_annotation(observed, volume="v-b", service_key=NEW, recovery_count=1))
     assert plan.status.reason == "StatusOutdated"
     assert "replace --subresource=status" in plan.status.next_step
     assert "persistentVolumeReclaimPolicy" in plan.status.next_step

@@ -68,7 +68,7 @@ def test_given_up_is_set_only_by_an_approval_after_the_choice(approved_at: str, 
     assert to_stored(status)["attempt"]["givenUp"] == given_up
 
 
-def test_every_status_is_read_as_it_was_written_and_is_not_written_again() -> None:
+def test_every_status_round_trips_and_needs_no_rewrite() -> None:
     variants = [with_value(FULL, path, value) for path, values in enums(NetworkStatus).items() for value in values]
     for status in (required_only(NetworkStatus), *variants):
         before = deepcopy(status)

@@ -38,13 +38,13 @@ BOTH = pytest.mark.parametrize(
 
 
 @pytest.mark.parametrize("directory", ["crds", "charts/ccf-operator/files"])
-def test_files_are_those_the_models_make(directory: str) -> None:
+def test_crd_files_match_the_models(directory: str) -> None:
     found = {path.name: path.read_text() for path in (REPOSITORY / directory).glob("*.yaml")}
     assert found == crds.files(), "run: make crd"
 
 
 @BOTH
-def test_who_tidies_up_a_namespace_does_not_end_a_network(definition: Callable[[], dict[str, Any]]) -> None:
+def test_crd_is_not_in_the_all_category(definition: Callable[[], dict[str, Any]]) -> None:
     assert "all" not in definition()["spec"]["names"].get("categories", [])
 
 
@@ -58,14 +58,14 @@ def test_every_field_is_described(definition: Callable[[], dict[str, Any]]) -> N
     assert silent == []
 
 
-def test_every_rule_has_its_place() -> None:
+def test_every_cel_rule_targets_an_existing_field() -> None:
     assert set(cel_rules.RULES) <= {path for path, _ in _fields(_schema())}
     places = {path for path, _ in _fields(_schema(crd.decision_definition))}
     assert set(decision_cel_rules.DECISION_RULES) <= places
 
 
 @BOTH
-def test_every_text_and_list_that_a_rule_reads_is_bounded(definition: Callable[[], dict[str, Any]]) -> None:
+def test_strings_and_lists_with_cel_rules_have_a_maximum_size(definition: Callable[[], dict[str, Any]]) -> None:
     unbounded = [
         path
         for path, field in _fields(_schema(definition)["properties"]["spec"])
@@ -79,7 +79,7 @@ def test_every_text_and_list_that_a_rule_reads_is_bounded(definition: Callable[[
 
 
 def test_every_key_that_the_operator_owns_is_refused_with_a_reason() -> None:
-    """But for those in `command`, where a spec has a list."""
+    """The keys in `command` are exempt, because `spec.command` is a list."""
     refused = {
         f"{path}.{name}"
         for path, field in _fields(_schema())
@@ -93,13 +93,13 @@ def test_every_key_that_the_operator_owns_is_refused_with_a_reason() -> None:
     assert unexplained == [field for field in owned if field.startswith("command.")]
 
 
-def test_status_is_filled_in_by_the_operator_only() -> None:
+def test_status_has_no_defaults_except_the_initial_observed_generation() -> None:
     status = _schema()["properties"]["status"]
     assert status["default"] == {"observedGeneration": -1}
     assert [path for path, field in _fields({**status, "default": None}) if field.get("default") is not None] == []
 
 
-def test_null_is_left_out_references_are_inlined_and_free_form_is_kept() -> None:
+def test_structural_schema_drops_null_inlines_references_and_keeps_free_form_fields() -> None:
     class Inner(BaseModel):
         """An inner part."""
 
@@ -130,7 +130,7 @@ def test_null_is_left_out_references_are_inlined_and_free_form_is_kept() -> None
     }
 
 
-def test_a_choice_that_no_structural_schema_has_is_refused() -> None:
+def test_union_without_a_structural_schema_is_rejected() -> None:
     class Choice(BaseModel):
         """A choice."""
 

@@ -17,7 +17,7 @@ WRITTEN = {"name": "a", "volume": "v", "generation": 0, "command": "Join", "plan
         ("", StopReason.OTHER),
     ],
 )
-def test_a_node_that_is_to_stop_is_read_as_such_whatever_the_word_for_why(word: str | None, read: object) -> None:
+def test_known_stop_reason_is_parsed_and_an_unknown_one_becomes_other(word: str | None, read: object) -> None:
     assert NodeRecord.model_validate({**WRITTEN, "stop": word}).stop is read
 
 
@@ -31,7 +31,7 @@ def test_a_node_that_is_to_stop_is_read_as_such_whatever_the_word_for_why(word: 
         ("ContainerTerminated", "Error", None),
     ],
 )
-def test_why_a_node_never_ran_is_read_where_an_earlier_operator_has_written_it(
+def test_never_ran_is_derived_from_the_reason_that_an_earlier_release_stored(
     evidence: str, reason: str | None, read: NeverRan | None
 ) -> None:
     ended = Ended.model_validate({"evidence": evidence, "at": "2026-01-01T00:00:00Z", "reason": reason})

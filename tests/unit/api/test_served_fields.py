@@ -35,7 +35,7 @@ ANYTHING = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
         (schema(a=WORDS), schema(a=TEXT), []),
     ],
 )
-def test_what_would_not_be_kept_is_named_once(wanted: Any, served: Any, found: list[str]) -> None:
+def test_each_field_missing_from_the_served_schema_is_reported_once(wanted: Any, served: Any, found: list[str]) -> None:
     assert lacking(wanted, served, ".status") == found
 
 
@@ -55,7 +55,7 @@ def test_a_field_that_is_served_differently_is_named_with_the_difference(
 @pytest.mark.parametrize(
     "definition", [crd.definition, crd.decision_definition, crd.backup_definition, crd.schedule_definition]
 )
-def test_a_definition_lacks_nothing_of_itself(definition: Any) -> None:
+def test_schema_compared_with_itself_has_no_missing_fields(definition: Any) -> None:
     whole = definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
     assert lacking(whole, whole, "") == []
 
@@ -72,5 +72,7 @@ def test_a_definition_lacks_nothing_of_itself(definition: Any) -> None:
         ({"a": "1"}, {"a": "2"}, [".status.a"]),
     ],
 )
-def test_what_came_back_otherwise_is_named(wrote: Any, kept: Any, found: list[str]) -> None:
+def test_differences_between_written_and_stored_values_are_reported_by_path(
+    wrote: Any, kept: Any, found: list[str]
+) -> None:
     assert differing_paths(wrote, kept, ".status") == found

@@ -19,13 +19,13 @@ def _minimal(**changes: Any) -> dict[str, Any]:
     }
 
 
-def test_image_members_and_constitution_suffice() -> None:
+def test_minimal_spec_is_valid_and_gets_defaults() -> None:
     spec = CCFNetworkSpec.model_validate(_minimal())
     assert (spec.nodes, spec.command, spec.storage.size) == (3, ["/opt/ccf/bin/js_generic"], "10Gi")
     assert spec.recovery.quorum_loss_window == timedelta(seconds=30)
 
 
-def test_durations_stay_as_they_were_written() -> None:
+def test_duration_keeps_its_original_text() -> None:
     spec = CCFNetworkSpec.model_validate(_minimal(recovery={"startDeadline": "90s"}))
     assert f"{copy.deepcopy(spec).recovery.start_deadline}" == "90s"
     assert CCFNetworkSpec.model_validate(spec.model_dump()) == spec
@@ -33,13 +33,13 @@ def test_durations_stay_as_they_were_written() -> None:
 
 
 @pytest.mark.parametrize("text", ["1.5s", f"{'9' * 20}h"])
-def test_a_duration_that_is_none_is_told_with_its_field(text: str) -> None:
+def test_error_for_an_invalid_duration_names_the_field(text: str) -> None:
     with pytest.raises(ValidationError, match="startDeadline"):
         CCFNetworkSpec.model_validate(_minimal(recovery={"startDeadline": text}))
 
 
 @pytest.mark.parametrize("field", ["image", "members", "constitution"])
-def test_nothing_else_stands_for_what_is_required(field: str) -> None:
+def test_spec_without_a_required_field_is_rejected(field: str) -> None:
     given = _minimal()
     del given[field]
     with pytest.raises(ValidationError, match=field):
@@ -64,7 +64,9 @@ def test_a_pem_has_exactly_one_source(source: dict[str, Any], wording) -> None:
         ({"encryptionPublicKey": {"value": "x"}, "recoveryRole": "NonParticipant"}, False),
     ],
 )
-def test_who_holds_a_share_that_the_threshold_counts(fields: dict[str, Any], expected: bool) -> None:
+def test_only_participants_with_an_encryption_key_count_toward_the_recovery_threshold(
+    fields: dict[str, Any], expected: bool
+) -> None:
     member = Member.model_validate({"name": "alice", "certificate": {"value": "x"}, **fields})
     assert member.takes_part_in_recovery is expected
 
@@ -75,7 +77,7 @@ def test_limits_alone_leave_the_requests_at_their_default() -> None:
     assert spec.pods.resources["limits"] == {"memory": "1Gi"}
 
 
-def test_resources_are_requests_and_limits_only(wording) -> None:
+def test_unknown_key_in_resources_is_rejected(wording) -> None:
     with pytest.raises(ValidationError) as refused:
         CCFNetworkSpec.model_validate(_minimal(pods={"resources": {"request": {"memory": "1Gi"}}}))
     [error] = refused.value.errors()

@@ -1,4 +1,4 @@
-"""The status of an operator that is upgraded in place, in the middle of whatever it was doing."""
+"""An upgraded operator reads the status that an earlier release wrote in any phase."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ EARLIER_NAMES = {
     "membersOf": "nodeVolumes",
     "seen": "observation",
 }
-"""Fields in them that are called otherwise by now."""
+"""The current name of each field that was renamed after version 0.1.0."""
 
 
 ADDED = {"outOfMemory", "neverRan", "placement"}
-"""Fields that were not known then."""
+"""Fields that were added after version 0.1.0."""
 
 
 def _read(stored: Any) -> NetworkStatus:
@@ -41,7 +41,7 @@ def _read(stored: Any) -> NetworkStatus:
 
 
 def _without_nothing(value: Any) -> Any:
-    """The same without empty texts and lists, and fields added since: whether they are written says nothing."""
+    """Rename old fields, and drop empty strings, empty lists and added fields, whose presence does not matter."""
     if isinstance(value, dict):
         kept = {key: inner for key, inner in value.items() if inner not in ("", []) and key not in ADDED}
         return {EARLIER_NAMES.get(key, key): _without_nothing(inner) for key, inner in kept.items()}
@@ -49,7 +49,7 @@ def _without_nothing(value: Any) -> Any:
 
 
 @pytest.mark.parametrize("phase", WRITTEN_BEFORE)
-def test_what_an_earlier_operator_has_written_is_read_whole(phase: str) -> None:
+def test_status_of_an_earlier_release_is_read_without_loss(phase: str) -> None:
     before = deepcopy(WRITTEN_BEFORE[phase])
     read = _read(before).model_dump(mode="json", by_alias=True, exclude_none=True)
     if "winner" in before.get("attempt", {}):
@@ -69,7 +69,7 @@ IGNORE = {"requiredAction": {"actor": "Person", "kind": "Decide", "decision": "I
         (DISOWN, IGNORE),
     ],
 )
-def test_names_of_before_are_read_where_the_present_ones_are_absent(before: Any, now: Any) -> None:
+def test_old_field_names_are_read_only_if_the_current_ones_are_absent(before: Any, now: Any) -> None:
     assert _read(before) == _read(now)
 
 
@@ -85,7 +85,7 @@ LOST = {
 """A recovered network that was lost, as version 0.1.0 wrote it."""
 
 
-def test_networks_that_may_have_been_opened_unseen_are_not_forgotten_by_an_upgrade() -> None:
+def test_prior_networks_are_read_from_the_fields_of_an_earlier_release() -> None:
     read = _read({"unsettled": LOST, "doubted": {**LOST, "attempt": 2}})
     possible, doubtful = read.prior_network(Opening.POSSIBLE), read.prior_network(Opening.DOUBTFUL)
     assert possible is not None
@@ -96,8 +96,8 @@ def test_networks_that_may_have_been_opened_unseen_are_not_forgotten_by_an_upgra
     assert _read({**written, "priorNetworks": [], "unsettled": LOST}).prior_networks == []
 
 
-def test_services_that_may_have_been_opened_outlast_an_upgrade_and_a_rollback() -> None:
-    """An earlier operator finds them under the names that it has written itself."""
+def test_possibly_opened_services_are_read_and_written_under_their_old_field_names() -> None:
+    """After a rollback, the earlier release must find the fields under the names that it knows."""
     survey = {"doubts": ["gen-2 shows that service k was opened"], "openedLater": ["k"]}
     candidate = {"volume": "v", "lineage": [0], "doubtful": [2], "survey": survey}
     volume = {"name": "v", "lineage": [0], "doubtful": [2]}
@@ -119,9 +119,7 @@ def test_services_that_may_have_been_opened_outlast_an_upgrade_and_a_rollback() 
     ("of_winner", "given_up", "approved"),
     [([], [], []), (["a"], [], ["a"]), (["a"], ["a", "b"], ["a", "b"]), ([], ["b"], ["b"])],
 )
-def test_a_loss_that_a_person_has_approved_stays_approved_in_an_upgrade(
-    of_winner: list[str], given_up: list[str], approved: list[str]
-) -> None:
+def test_approved_loss_survives_an_upgrade(of_winner: list[str], given_up: list[str], approved: list[str]) -> None:
     before = WRITTEN_BEFORE["Recovering/Joining"]["attempt"]
     winner = {**before["winner"], "approvedLoss": of_winner}
     read = _read({"attempt": {**before, "winner": winner, "givenUp": given_up, "unsettled": 1}}).attempt
@@ -129,13 +127,13 @@ def test_a_loss_that_a_person_has_approved_stays_approved_in_an_upgrade(
     assert (read.approved_loss, read.base_attempt) == (approved, 1)
 
 
-def test_a_node_keeps_why_an_earlier_operator_has_stopped_it() -> None:
+def test_stop_reasons_of_an_earlier_release_are_mapped_to_current_values() -> None:
     node = WRITTEN_BEFORE["Recovering/Joining"]["nodes"][0]
     read = _read({"nodes": [{**node, "stop": word} for word in ("Stranded", "NoSuchWord")]})
     assert [record.stop for record in read.nodes] == [StopReason.ROLLED_BACK, StopReason.OTHER]
 
 
-def test_an_api_server_keeps_what_an_earlier_operator_has_written() -> None:
+def test_crd_keeps_the_status_fields_of_earlier_releases() -> None:
     served = definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"]["properties"]
     assert {"found", "orphanedVolumes", "disowned", "ignored"} <= served.keys()
     assert {"unsettled", "doubted", "priorNetworks"} <= served.keys()
@@ -149,8 +147,8 @@ def test_an_api_server_keeps_what_an_earlier_operator_has_written() -> None:
     assert {"seen", "observation"} <= evidence["properties"].keys() - evidence["required"]
 
 
-def test_a_transaction_id_is_written_as_it_was_read_even_if_it_is_none() -> None:
-    """A person may put it right: an edited status that changed with every pass would hide what was edited."""
+def test_malformed_transaction_id_round_trips_unchanged() -> None:
+    """An administrator may need to correct the value. Rewriting it in each reconcile would hide the original edit."""
     said = {"txID": "2.x", "service": "k", "seenAt": "2026-01-01T00:00:00.000Z"}
     once = HighWaterMark.model_validate(said).model_copy(deep=True)
     again = HighWaterMark.model_validate(once.model_dump())

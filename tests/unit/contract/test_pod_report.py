@@ -13,5 +13,5 @@ from ccf_operator.contract import backup_report, scan_report, scrub_report, stag
     ["[]", "[" * 4000, '{"generation": 1e999, "tx_id": 1}', json.dumps({"error": "x" * 100_000})],
     ids=["array", "deep", "wrong numbers", "long"],
 )
-def test_a_malformed_or_oversized_report_counts_as_none(module, text: str) -> None:
+def test_malformed_or_oversized_report_parses_as_none(module, text: str) -> None:
     assert module.parse_report(text) is None

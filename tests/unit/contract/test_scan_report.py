@@ -12,21 +12,21 @@ FOUND = ScanReport(ANNOTATION, ManifestSummary(("uid",), ("v-a",), (2, 0)), ("ge
 
 
 @pytest.mark.parametrize("report", [FOUND, ScanReport()], ids=["a ledger", "nothing"])
-def test_what_is_said_is_understood(report: ScanReport) -> None:
+def test_report_round_trips(report: ScanReport) -> None:
     assert parse_report(dump_report(report)) == report
 
 
-def test_it_fits_a_termination_message() -> None:
+def test_report_with_many_problems_fits_in_a_termination_message() -> None:
     report = ScanReport(ANNOTATION, problems=tuple(f"gen-{number}: {'x' * 1000}" for number in range(100)))
     assert len(dump_report(report)) < 2048
 
 
-def test_a_pod_of_an_earlier_operator_does_not_say_whose_the_generations_are() -> None:
+def test_report_of_an_earlier_release_without_a_manifest_summary_is_parsed() -> None:
     assert parse_report(json.dumps({"facts": None, "problems": ["none"]})) == ScanReport(problems=("none",))
 
 
 @pytest.mark.parametrize("text", ["", "Killed", "[]", "null", "{}", '{"facts": null}', "[" * 100_000])
-def test_anything_else_is_no_report(text: str) -> None:
+def test_malformed_text_parses_as_none(text: str) -> None:
     assert parse_report(text) is None
 
 

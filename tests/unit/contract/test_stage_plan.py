@@ -9,7 +9,7 @@ from ccf_operator.contract.stage_plan import BadPlan, dump_plan, parse_plan
 from unit.stage.volumes import UID, plan_json
 
 
-def test_a_plan_of_each_command() -> None:
+def test_plan_is_parsed_for_each_command() -> None:
     recover = parse_plan(json.dumps(plan_json(3, "Recover", [0, 2])))
     assert (recover.generation, recover.lineage, recover.recovers) == (3, (0, 2), True)
     assert (recover.network.uid, recover.volume, recover.node) == (UID, "bank-abcde-0", "bank-abcde-3")
@@ -47,7 +47,7 @@ def test_a_plan_of_each_command() -> None:
         ),
     ],
 )
-def test_a_plan_stays_as_it_is_when_it_is_read_and_written(plan: dict[str, Any]) -> None:
+def test_plan_round_trips(plan: dict[str, Any]) -> None:
     assert json.loads(dump_plan(parse_plan(json.dumps(plan)))) == plan
 
 
@@ -72,13 +72,13 @@ def test_a_plan_stays_as_it_is_when_it_is_read_and_written(plan: dict[str, Any])
         ({"volume": None}, "volume"),
     ],
 )
-def test_a_plan_that_cannot_be_followed(change: dict[str, Any], complaint: str, wording) -> None:
+def test_plan_with_an_invalid_field_is_rejected_with_the_cause(change: dict[str, Any], complaint: str, wording) -> None:
     with pytest.raises(BadPlan, match=complaint) as refused:
         parse_plan(json.dumps({**plan_json(1), **change}))
     assert str(refused.value) == wording
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "null", "7", "[" * 100_000])
-def test_what_is_no_plan_at_all(text: str) -> None:
+def test_text_that_is_not_a_json_object_is_rejected(text: str) -> None:
     with pytest.raises(BadPlan):
         parse_plan(text)

@@ -59,7 +59,7 @@ def survey(configurations: int, problems: list[str]) -> SurveyReport:
     )
 
 
-def test_a_small_report_is_sent_whole() -> None:
+def test_small_report_round_trips_without_truncation() -> None:
     report = Report(Outcome.STAGED, 1, survey(1, ["torn"]), copied=("ledger_168",))
     text = termination_message(report)
     message = json.loads(text)
@@ -72,7 +72,7 @@ def test_a_small_report_is_sent_whole() -> None:
     "unknown", [{}, {"outcome": "Later", "later": [1], "survey": {"later": {}}}], ids=["", "later"]
 )
 def test_reports_of_other_versions_are_read(unknown: dict[str, Any]) -> None:
-    """A node's record pins its image of `stage`: it may end after an upgrade of the operator, or after a rollback."""
+    """A node's record pins its `stage` image, so `stage` can finish after an operator upgrade or rollback."""
     survey = {**WRITTEN_BEFORE["survey"], **unknown.get("survey", {})}
     report = parse_report(json.dumps({**WRITTEN_BEFORE, **unknown, "survey": survey}))
     assert report is not None
@@ -104,12 +104,12 @@ def test_reports_of_other_versions_are_read(unknown: dict[str, Any]) -> None:
         {"problems": 3},
     ],
 )
-def test_a_report_that_is_not_one_is_none(broken: dict[str, Any]) -> None:
+def test_report_with_a_malformed_survey_parses_as_none(broken: dict[str, Any]) -> None:
     survey = {**WRITTEN_BEFORE["survey"], **broken}
     assert parse_report(json.dumps({**WRITTEN_BEFORE, "survey": survey})) is None
 
 
-def test_problems_and_old_configurations_give_way_to_what_decisions_need() -> None:
+def test_truncation_drops_problems_and_old_configurations_first() -> None:
     message = json.loads(termination_message(Report(Outcome.STAGED, 1, survey(6, ["x" * 500] * 10))))
     assert message["truncated"] is True
     assert message["survey"]["lastSigned"] == "2.183"
@@ -124,7 +124,7 @@ def test_problems_and_old_configurations_give_way_to_what_decisions_need() -> No
     error=st.text(max_size=5000),
     copied=st.lists(st.text(max_size=50), max_size=200),
 )
-def test_it_always_fits_and_always_parses(
+def test_any_report_is_valid_json_within_the_size_limit(
     configurations: int, problems: list[str], error: str, copied: list[str]
 ) -> None:
     report = Report(Outcome.FAILED, 12, survey(configurations, problems), error, tuple(copied))
@@ -133,7 +133,7 @@ def test_it_always_fits_and_always_parses(
     assert json.loads(text)["outcome"] == "Failed"
 
 
-def test_many_claims_fit_whoever_made_them() -> None:
+def test_generation_claims_with_multibyte_text_fit_the_size_limit() -> None:
     claims = tuple(GenerationClaim(n, "\U0001f600" * 64, "x", 1) for n in range(8))
     text = termination_message(Report(Outcome.OUTDATED, 1, error="\U0001f600" * 900, claims=claims))
     assert len(text.encode()) <= LIMIT

@@ -51,7 +51,7 @@ def test_the_tutorials_manifest_is_found():
 
 
 @pytest.mark.parametrize("mistake", [{"node": 3}, {"storage": {"class": "fast"}}, {"nodes": 0}])
-def test_a_mistake_is_rejected(mistake):
+def test_invalid_manifest_is_rejected(mistake):
     manifest = yaml.safe_load((ROOT / "examples/minimal.yaml").read_text())
     validate(manifest)
     manifest["spec"] |= mistake

@@ -23,7 +23,7 @@ SKIPPED = {f"{block} {block.why_not}": block for block in SHOWN if block.why_not
 
 
 @pytest.mark.parametrize("block", SHOWN, ids=str)
-def test_every_block_of_commands_has_a_test_that_follows_its_page(block: Block) -> None:
+def test_every_command_block_is_run_by_a_test_or_marked_as_skipped(block: Block) -> None:
     if block.why_not:
         return
     assert block.runner, f"{block} is run by nothing: mark it, as tests/pages.py says"
@@ -31,12 +31,12 @@ def test_every_block_of_commands_has_a_test_that_follows_its_page(block: Block) 
 
 
 @pytest.mark.parametrize("skipped", SKIPPED)
-def test_what_is_not_run_says_why(skipped: str) -> None:
+def test_skipped_command_block_has_a_reason(skipped: str) -> None:
     assert len(str(SKIPPED[skipped].why_not).split()) >= 3
 
 
 @pytest.mark.parametrize("page", WRITTEN, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_somewhere(page: Path) -> None:
+def test_relative_links_and_anchors_resolve(page: Path) -> None:
     for target in re.findall(r'(?:\]\(|<img src=")([^)"\s]+)[)"]', page.read_text()):
         if "://" in target:
             continue
@@ -56,7 +56,7 @@ def test_every_page_is_two_clicks_from_the_readme() -> None:
     assert {page for page in pages if f"]({page})" not in index} == set()
 
 
-def test_the_page_on_upgrades_says_of_each_field_whether_it_replaces_nodes() -> None:
+def test_spec_changes_page_lists_every_top_level_field() -> None:
     table = (DOCS / "reference/spec-changes.md").read_text().partition("| field of `spec` |")[2]
     first_column = " ".join(line.split("|")[1] for line in table.splitlines() if line.startswith("| `"))
     fields = [field.alias for field in CCFNetworkSpec.model_fields.values()]
@@ -69,7 +69,9 @@ def anchors(page: Path) -> Iterator[str]:
         yield re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
-def test_blocks_and_their_marks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_blocks_are_parsed_with_their_markers_and_must_run_in_order(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("pages.ROOT", tmp_path)
     (tmp_path / "docs").mkdir()
     (tmp_path / "docs/page.md").write_text(PAGE)

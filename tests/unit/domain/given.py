@@ -256,7 +256,7 @@ def answers(
 
 
 def pending(name: str) -> NodeAnswers:
-    """What a joiner that is not trusted yet answers, on CCF 7.0.12 and later."""
+    """Return the responses of a joiner that is not trusted yet, on CCF 7.0.12 and later."""
     return NodeAnswers(
         reached=True, node_id=node_id(name), store_not_ready=True, has_no_consensus=True, ready_app=False
     )
@@ -390,7 +390,7 @@ def labels_of(record: NodeRecord) -> dict[str, str]:
 
 
 def observation(of: NetworkStatus, *, after: float = 0, **fields: Any) -> Observation:
-    """Return an observation with this status, a pod for each node that has not ended, and a PVC for each volume."""
+    """Return an observation with this status, a pod for each live node, and a PVC for each volume."""
     known: dict[str, Any] = {
         "now": at(after),
         "namespace": "default",

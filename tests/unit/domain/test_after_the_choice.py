@@ -1,4 +1,4 @@
-"""Whole recoveries in the model, from the choice of the winner to each of their ends."""
+"""Simulated recoveries in which nodes fail after the winner is chosen."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from unit.domain.world import World
 
 
 def lost(nodes: int = 3) -> tuple[World, TxID]:
-    """A network that has just lost all its nodes, and what it had committed."""
+    """Return a network that has just lost all its nodes, and its last committed TxID."""
     world = World(nodes=nodes).running()
     committed = world.write(5)
     world.kill(*world.living())
@@ -26,7 +26,7 @@ def lost(nodes: int = 3) -> tuple[World, TxID]:
 
 
 def asked(nodes: int = 3) -> tuple[World, TxID]:
-    """A recovered network whose members are asked."""
+    """Return a recovered network that waits for its members, and its last committed TxID."""
     return copy.deepcopy(_asked(nodes))
 
 
@@ -49,7 +49,7 @@ def past(world: World) -> list[AttemptResult]:
 
 
 def finish(world: World, committed: TxID) -> None:
-    """The members do their part; the network runs on what had been committed."""
+    """Open the recovered service as the members, and check that no committed transaction is lost."""
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS, (world.status.reason, world.status.message)
     found = world.attempt.winner
@@ -65,7 +65,7 @@ def finish(world: World, committed: TxID) -> None:
 # The winner dies
 
 
-def test_before_joiners_exist_the_next_attempt_starts_from_the_last_open_service() -> None:
+def test_winner_lost_before_joiners_exist_restarts_recovery_from_the_last_open_service() -> None:
     world, committed = lost()
     for _ in range(60):
         if (of := decide(world.observe()).status.attempt) is not None and of.winner is not None:
@@ -80,7 +80,7 @@ def test_before_joiners_exist_the_next_attempt_starts_from_the_last_open_service
     finish(world, committed)
 
 
-def test_before_the_vote_its_joiners_go_on_and_another_takes_its_place() -> None:
+def test_winner_lost_before_the_vote_is_replaced_in_the_same_attempt() -> None:
     world, committed = asked()
     dead = winner(world)
     world.kill(dead)
@@ -91,7 +91,7 @@ def test_before_the_vote_its_joiners_go_on_and_another_takes_its_place() -> None
     finish(world, committed)
 
 
-def test_after_the_vote_the_members_submit_their_shares_at_the_new_primary() -> None:
+def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_vote() -> None:
     world, committed = asked()
     world.vote()
     world.settle()
@@ -111,7 +111,7 @@ def test_after_the_vote_the_members_submit_their_shares_at_the_new_primary() -> 
     assert "transition_node_to_trusted" in world.status.next_step
 
 
-def test_while_the_ledger_is_decrypted_the_others_are_waited_for() -> None:
+def test_attempt_continues_if_the_winner_dies_during_decryption() -> None:
     world, _ = asked()
     world.vote()
     world.submit()
@@ -126,7 +126,7 @@ def test_while_the_ledger_is_decrypted_the_others_are_waited_for() -> None:
     assert past(world) == [AttemptResult.SUCCEEDED]
 
 
-def test_before_the_opening_has_committed_it_is_a_dead_end_and_a_new_attempt_leads_out() -> None:
+def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> None:
     world, committed = asked()
     world.vote()
     world.submit()
@@ -147,10 +147,10 @@ def test_before_the_opening_has_committed_it_is_a_dead_end_and_a_new_attempt_lea
     assert world.status.recoveries == 1
 
 
-# All of the recovered network dies
+# All nodes of the recovered network die
 
 
-def test_before_the_members_were_asked_nothing_is_doubted() -> None:
+def test_recovered_network_lost_while_nodes_join_is_recovered_without_approval() -> None:
     world, committed = lost()
     while world.status.attempt is None or world.status.attempt.phase is not AttemptPhase.JOINING:
         world.step()
@@ -160,7 +160,7 @@ def test_before_the_members_were_asked_nothing_is_doubted() -> None:
     finish(world, committed)
 
 
-def test_unless_they_had_opened_it_without_being_asked() -> None:
+def test_network_opened_and_lost_while_nodes_join_is_recovered_after_approval() -> None:
     world, _ = lost()
     while world.status.attempt is None or world.status.attempt.phase is not AttemptPhase.JOINING:
         world.step()
@@ -169,7 +169,7 @@ def test_unless_they_had_opened_it_without_being_asked() -> None:
     world.kill(*world.living())
     world.settle()
     assert past(world) == [AttemptResult.SUPERSEDED, AttemptResult.SUPERSEDED]
-    # The operator never met its joiners: it cannot tell which of them wrote which ledger.
+    # The operator never observed the joiners, so it does not know which of them wrote which ledger.
     assert world.status.reason == "ApprovalRequired"
     world.decide(Action.APPROVE, world.attempt.token)
     finish(world, committed)
@@ -178,7 +178,7 @@ def test_unless_they_had_opened_it_without_being_asked() -> None:
     assert not any(volume.possibly_opened for volume in world.status.volumes)
 
 
-def test_after_they_were_asked_its_ledgers_show_that_it_was_not_opened() -> None:
+def test_network_lost_after_the_vote_is_recovered_from_the_previous_service() -> None:
     world, committed = asked()
     world.vote()
     world.kill(*world.living())
@@ -190,7 +190,7 @@ def test_after_they_were_asked_its_ledgers_show_that_it_was_not_opened() -> None
 
 
 @pytest.mark.parametrize("opened", [True, False])
-def test_where_that_cannot_be_told_a_person_is_asked(opened: bool) -> None:
+def test_recovered_network_that_loses_most_volumes_requires_approval(opened: bool) -> None:
     world, _ = asked()
     if opened:
         world.accept()
@@ -208,10 +208,10 @@ def test_where_that_cannot_be_told_a_person_is_asked(opened: bool) -> None:
     assert world.attempt.winner is None
 
 
-# Again
+# Repeated failures
 
 
-def test_a_joiner_that_dies_while_the_members_are_awaited_is_replaced() -> None:
+def test_joiner_that_dies_while_awaiting_members_is_replaced() -> None:
     world, committed = asked()
     world.kill(next(name for name in world.living() if name != winner(world)))
     world.settle()
@@ -219,7 +219,7 @@ def test_a_joiner_that_dies_while_the_members_are_awaited_is_replaced() -> None:
     finish(world, committed)
 
 
-def test_five_recoveries_in_a_row() -> None:
+def test_five_consecutive_recoveries_keep_all_committed_transactions() -> None:
     world, committed = lost()
     for number in range(1, 6):
         finish(world, committed)

@@ -29,7 +29,7 @@ def test_an_opened_network_serves_on_all_nodes() -> None:
     assert {c.type: c.status for c in world.status.conditions}["Ready"] == "True"
 
 
-def test_a_settled_network_writes_nothing_more() -> None:
+def test_stable_network_does_not_change_its_status() -> None:
     world = World().running()
     before = world.status.model_dump_json()
     for _ in range(5):
@@ -37,7 +37,7 @@ def test_a_settled_network_writes_nothing_more() -> None:
     assert world.status.model_dump_json() == before
 
 
-def test_nothing_new_is_said_before_nodes_have_been_silent_for_long() -> None:
+def test_phase_and_message_change_only_after_the_quorum_loss_window() -> None:
     world = World().running()
     said = world.status.message, world.status.next_step, world.phase()
     world.silence(*world.living())
@@ -50,7 +50,7 @@ def test_nothing_new_is_said_before_nodes_have_been_silent_for_long() -> None:
     assert world.status.message != said[0]
 
 
-def test_a_dead_minority_destroys_nothing_and_asks_the_members() -> None:
+def test_minority_failure_stops_no_node_and_requires_a_membership_proposal() -> None:
     world = World().running()
     first, *_ = world.living()
     world.kill(first)
@@ -70,7 +70,7 @@ def test_a_dead_minority_destroys_nothing_and_asks_the_members() -> None:
     assert len(world.serving()) == 3
 
 
-def test_the_ledger_of_a_dead_member_is_not_given_to_its_replacement() -> None:
+def test_replacement_does_not_reuse_the_volume_of_the_failed_node() -> None:
     world = World().running()
     first, *_ = world.living()
     world.kill(first)
@@ -106,8 +106,8 @@ def test_a_lost_majority_is_recovered() -> None:
 
 
 @pytest.mark.parametrize(("nodes", "action"), [(4, "transition_node_to_trusted"), (2, "remove_node")])
-def test_members_are_asked_for_no_change_while_no_quorum_is_seen(nodes: int, action: str) -> None:
-    """If the primary has died, two of four nodes would be left, or one of two."""
+def test_no_membership_change_is_requested_while_no_quorum_is_observed(nodes: int, action: str) -> None:
+    """If the primary has died, the change would leave only two of four nodes running, or one of two."""
     world = World().running()
     world.spec = world.spec.model_copy(update={"nodes": nodes})
     world.settle()
@@ -120,7 +120,7 @@ def test_members_are_asked_for_no_change_while_no_quorum_is_seen(nodes: int, act
     assert action in world.status.next_step
 
 
-def test_a_pending_joiner_of_the_lost_service_makes_room() -> None:
+def test_pending_joiner_of_the_lost_service_is_stopped_for_the_recovery() -> None:
     world = World().running()
     world.kill(world.living()[0])
     world.settle()
@@ -132,7 +132,7 @@ def test_a_pending_joiner_of_the_lost_service_makes_room() -> None:
 
 
 @pytest.mark.parametrize("times", [5])
-def test_recovery_as_often_as_it_takes(times: int) -> None:
+def test_repeated_majority_losses_are_recovered_without_additional_pvcs(times: int) -> None:
     world = World().running()
     for count in range(1, times + 1):
         committed = world.write(3)
@@ -148,7 +148,7 @@ def test_recovery_as_often_as_it_takes(times: int) -> None:
     assert len(world.claims) == 3
 
 
-def test_silence_is_suspected_and_never_acted_upon() -> None:
+def test_unresponsive_nodes_cause_a_suspected_loss_but_no_recovery() -> None:
     world = World().running()
     world.silence(*world.living())
     for _ in range(600):
@@ -162,7 +162,7 @@ def test_silence_is_suspected_and_never_acted_upon() -> None:
     assert world.status.recoveries == 0
 
 
-def test_a_suspicion_is_announced_only_after_the_window() -> None:
+def test_suspected_loss_is_reported_only_after_the_quorum_loss_window() -> None:
     world = World().running()
     world.silence(*world.living())
     world.step()
@@ -173,7 +173,7 @@ def test_a_suspicion_is_announced_only_after_the_window() -> None:
     assert world.verdict() is Verdict.SUSPECTED
 
 
-def test_a_silent_survivor_blocks_nobody_and_goes_only_once_the_winner_is_chosen() -> None:
+def test_unresponsive_survivor_is_stopped_only_after_the_winner_is_chosen() -> None:
     world = World().running()
     world.write(5)
     silent, *others = world.living()
@@ -196,7 +196,7 @@ def test_a_silent_survivor_blocks_nobody_and_goes_only_once_the_winner_is_chosen
     assert results[record.volume] is CandidateResult.UNREACHABLE
 
 
-def test_a_silent_survivor_is_not_waited_for_where_nothing_can_be_missing_without_it() -> None:
+def test_recovery_skips_an_unresponsive_survivor_if_no_data_can_be_missing() -> None:
     world = World(recovery={"quorumLossWindow": "1h"}).running()
     world.write(5)
     silent, *others = world.living()
@@ -211,7 +211,7 @@ def test_a_silent_survivor_is_not_waited_for_where_nothing_can_be_missing_withou
     assert attempt.approval is None
 
 
-def test_it_is_waited_for_where_something_may_be() -> None:
+def test_recovery_waits_for_an_unresponsive_survivor_if_data_may_be_missing() -> None:
     world = World(recovery={"quorumLossWindow": "1h"}).running()
     world.write(5)
     silent, *others = world.living()
@@ -224,7 +224,7 @@ def test_it_is_waited_for_where_something_may_be() -> None:
     assert attempt.phase is AttemptPhase.FENCING
 
 
-def test_one_volume_of_three_needs_a_person() -> None:
+def test_recovery_from_one_of_three_volumes_requires_approval() -> None:
     world = World().running()
     world.write(5)
     world.kill(*world.living())
@@ -238,7 +238,7 @@ def test_one_volume_of_three_needs_a_person() -> None:
     assert world.status.attempt.possible_loss
 
 
-def test_after_a_power_cut_of_every_machine_a_person_is_asked() -> None:
+def test_recovery_after_all_hosts_reboot_requires_approval() -> None:
     world = World().running()
     world.write(5)
     world.boot_again()
@@ -247,7 +247,7 @@ def test_after_a_power_cut_of_every_machine_a_person_is_asked() -> None:
     assert world.status.reason == "ApprovalRequired"
 
 
-def test_unless_the_disks_are_trusted() -> None:
+def test_recovery_after_all_hosts_reboot_needs_no_approval_if_disks_are_trusted() -> None:
     world = World(recovery={"trustMachineDisks": True}).running()
     world.write(5)
     world.boot_again()
@@ -256,7 +256,7 @@ def test_unless_the_disks_are_trusted() -> None:
     assert world.phase() is Phase.AWAITING_MEMBERS
 
 
-def test_in_manual_mode_nothing_is_chosen() -> None:
+def test_manual_mode_blocks_the_recovery_until_approval() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())
     world.settle()
@@ -266,7 +266,7 @@ def test_in_manual_mode_nothing_is_chosen() -> None:
     assert world.status.attempt.winner is None
 
 
-def test_a_disabled_recovery_says_how_to_enable_it() -> None:
+def test_disabled_recovery_blocks_and_suggests_a_command() -> None:
     world = World(recovery={"mode": "Disabled"}).running()
     world.kill(*world.living())
     world.settle()
@@ -292,7 +292,7 @@ def test_disabling_recovery_abandons_the_attempt_and_enabling_it_starts_another(
     assert (world.attempt.number, world.attempt.phase) == (2, AttemptPhase.AWAITING_MEMBERS)
 
 
-def test_a_winner_that_dies_alone_starts_the_recovery_anew() -> None:
+def test_recovery_restarts_when_the_winner_of_a_single_node_network_dies() -> None:
     world = World(nodes=1).running()
     committed = world.write(5)
     world.kill(*world.living())
@@ -310,7 +310,7 @@ def test_a_winner_that_dies_alone_starts_the_recovery_anew() -> None:
     assert world.status.attempt.winner.tx_id == committed
 
 
-def test_a_winner_that_dies_among_its_joiners_is_no_new_loss() -> None:
+def test_attempt_continues_when_the_winner_dies_after_other_nodes_joined() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -325,7 +325,7 @@ def test_a_winner_that_dies_among_its_joiners_is_no_new_loss() -> None:
     assert world.status.recoveries == 1
 
 
-def test_a_survivor_that_knows_a_living_configuration_vetoes() -> None:
+def test_survivor_with_a_quorum_in_a_newer_configuration_prevents_recovery() -> None:
     world = World().running()
     keeper, *others = world.living()
     world.change_members(frozenset({digest(keeper)}))
@@ -335,7 +335,7 @@ def test_a_survivor_that_knows_a_living_configuration_vetoes() -> None:
     assert keeper in world.living()
 
 
-def test_more_nodes_wait_for_trust_and_fewer_for_removal() -> None:
+def test_scaling_waits_for_members_to_trust_or_remove_nodes() -> None:
     world = World().running()
     world.spec = world.spec.model_copy(update={"nodes": 4})
     world.generation = 2
@@ -350,7 +350,7 @@ def test_more_nodes_wait_for_trust_and_fewer_for_removal() -> None:
     assert len(world.deleted_running) == 1
 
 
-def test_deletion_lets_go_of_everything_but_the_volumes() -> None:
+def test_deletion_finishes_despite_an_unreachable_host_and_keeps_the_pvcs() -> None:
     world = World().running()
     volumes = set(world.claims)
     world.machines[world.pods[world.living()[0]].machine or ""].cut = True
@@ -361,7 +361,7 @@ def test_deletion_lets_go_of_everything_but_the_volumes() -> None:
     assert set(world.claims) == volumes
 
 
-def test_volumes_of_an_earlier_network_are_never_started_over() -> None:
+def test_orphaned_pvc_blocks_the_start_of_a_new_service() -> None:
     world = World()
     world.claims["bank-ledger-aaaaa-0"] = Claim("claim", "another")
     world.settle()

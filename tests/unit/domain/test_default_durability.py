@@ -17,23 +17,23 @@ def spec(durability=None, *, periodic=False, **fields):
     return given.spec(storage={"durability": durability}, **fields).with_default_durability(periodic=periodic)
 
 
-def test_a_new_network_is_periodic_and_stays_so():
+def test_new_network_defaults_to_periodic_durability_and_keeps_it():
     assert is_periodic_by_default(NetworkStatus())
     status = decide(given.observation(NetworkStatus(), spec=spec(periodic=True))).status
     assert status.nodes[0].durability.mode is Durability.PERIODIC
     assert is_periodic_by_default(status)
 
 
-def test_a_network_of_an_earlier_release_keeps_none():
+def test_network_of_an_earlier_release_does_not_default_to_periodic():
     assert not is_periodic_by_default(given.status(given.record("a")))
 
 
 @pytest.mark.parametrize(("pods", "periodic"), [(Durability.NONE, False), (Durability.PERIODIC, True)])
-def test_the_pods_decide_if_the_status_is_lost(pods, periodic):
+def test_default_durability_is_read_from_the_pods_if_the_status_is_lost(pods, periodic):
     assert is_periodic_by_default(NetworkStatus(), [pods]) == periodic
 
 
-def test_a_confidential_network_must_opt_in():
+def test_confidential_network_does_not_default_to_periodic():
     assert spec(periodic=True, confidential=confidential()).durability is Durability.NONE
 
 

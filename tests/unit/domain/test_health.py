@@ -1,4 +1,4 @@
-"""Whoever waits for a network is right about it in every phase."""
+"""Tools that wait for a network get the correct health in every phase."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ def conditions(of: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 @EVERY
-def test_kubectl_wait_for_ready(case: Case) -> None:
+def test_ready_condition_has_the_expected_value_in_each_state(case: Case) -> None:
     found = conditions(object_of(case))
     assert ("Ready" in found and found["Ready"]["status"] == "True") == case.ready
 
 
 @EVERY
-def test_its_phase_and_reason_are_documented(case: Case) -> None:
+def test_phase_and_reason_of_each_state_are_documented(case: Case) -> None:
     status = object_of(case)["status"]
     if "phase" in status:
         assert [m for m in MEANINGS if m.reason.value == status["reason"] and Phase(status["phase"]) in m.phases]
 
 
 @EVERY
-def test_what_failed_says_what_a_person_can_do_and_nothing_else_does_both(case: Case) -> None:
+def test_stalled_network_has_a_next_step_and_is_not_also_reconciling(case: Case) -> None:
     of = object_of(case)
     found = conditions(of)
     both = [kind for kind in ("Reconciling", "Stalled") if kind in found and found[kind]["status"] == "True"]
@@ -41,11 +41,11 @@ def test_what_failed_says_what_a_person_can_do_and_nothing_else_does_both(case: 
         assert of["status"]["nextStep"] in found["Stalled"]["message"]
 
 
-def test_every_phase_is_among_the_cases() -> None:
+def test_cases_cover_every_phase() -> None:
     assert {object_of(case)["status"].get("phase") for case in CASES} >= {phase.value for phase in Phase}
 
 
-def test_a_reason_of_another_version_is_judged_by_its_phase() -> None:
+def test_health_of_an_unknown_reason_is_derived_from_the_phase() -> None:
     assert health_of(Phase.BLOCKED, "SomethingNew") is Health.PERSON
     assert health_of(Phase.AWAITING_OPEN, "SomethingNew") is Health.MEMBERS
     assert health_of(Phase.RECOVERING, "SomethingNew") is Health.WORKS

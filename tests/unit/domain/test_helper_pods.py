@@ -111,7 +111,7 @@ def test_the_phase_gives_the_outcome_of_a_sender(phase, expected):
         (Kind.VERIFIER, 600, 600, None),
     ],
 )
-def test_deadlines(kind, to_start, to_schedule, to_run):
+def test_helper_pod_fails_only_after_its_start_scheduling_or_run_deadline(kind, to_start, to_schedule, to_run):
     unscheduled = Cause.NOT_STARTED if to_schedule == to_start else Cause.UNSCHEDULABLE
     for of, limit, before, cause in (
         (helper(kind), to_start, State.PENDING, Cause.NOT_STARTED),

@@ -45,34 +45,34 @@ def to_pods(ctx: Draft) -> list[Effect]:
     return [effect for effect in ctx.effects if not isinstance(effect, AnnotateClaim | PublishEvent)]
 
 
-def test_a_running_node_is_ended_and_its_end_waited_for() -> None:
+def test_running_pod_is_deleted_and_released_only_after_it_terminates() -> None:
     assert asked(pod("a")) == [DeletePod("a", "uid-a")]
     assert asked(pod("a", deleting=True)) == []
     assert asked(pod("a", deleting=True, ccf=ended_container(0))) == [ReleasePod("a", "uid-a")]
 
 
-def test_nothing_is_left_when_no_pod_is_held() -> None:
+def test_network_finalizer_is_removed_when_no_owned_pod_has_a_finalizer() -> None:
     assert asked() == [RemoveFinalizer()]
     assert asked(pod("a", finalizers=())) == [RemoveFinalizer()]
     assert asked(pod("a", owner_uid="another network")) == [RemoveFinalizer()]
 
 
-def test_a_pod_on_a_machine_that_does_not_work_is_let_go_at_once() -> None:
+def test_pod_on_an_unavailable_host_is_released_immediately() -> None:
     for machines in ({"m1": machine(ready=False)}, {"m1": machine(out_of_service=True)}, {}, None):
         assert ReleasePod("a", "uid-a") in asked(pod("a", deleting=True), machines=machines)
 
 
-def test_a_pod_that_never_got_so_far_does_not_hang() -> None:
+def test_pod_that_never_started_is_released_if_unscheduled_or_failed() -> None:
     assert ReleasePod("a", "uid-a") in asked(pod("a", machine=None, **STUCK))
     assert asked(pod("a", deleting=True, **STUCK)) == []
     assert asked(pod("a", deleting=True, phase="Failed", **STUCK)) == [ReleasePod("a", "uid-a")]
 
 
-def test_pods_that_are_not_on_record_are_taken_down_too() -> None:
+def test_pod_without_a_node_record_is_also_deleted() -> None:
     assert asked(pod("x")) == [DeletePod("x", "uid-x")]
 
 
-def test_it_is_said_and_nothing_runs_on() -> None:
+def test_deletion_stops_every_node_and_emits_one_event() -> None:
     ctx = down(pod("a"))
     assert ctx.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
@@ -82,7 +82,7 @@ def test_it_is_said_and_nothing_runs_on() -> None:
     assert [event.reason for event in again.status.pending_events] == ["Deleting"]
 
 
-def test_in_the_middle_of_a_recovery_too() -> None:
+def test_deletion_during_a_recovery_deletes_the_candidate_pods() -> None:
     ctx = context(
         status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")}, deleting=True
     )
@@ -90,7 +90,7 @@ def test_in_the_middle_of_a_recovery_too() -> None:
     assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
 
 
-def test_members_are_not_waited_for_any_more() -> None:
+def test_deletion_clears_the_governance_status() -> None:
     people = MembersStatus(active=1, total=2, not_active=["bob"])
     ctx = context(status(record("a"), governance=GovernanceStatus(service=OLD, members=people)))
     terminate_network(ctx, find_deletion(ctx))

@@ -1,4 +1,4 @@
-"""The operator reports a PVC or a volume of a later release, leaves it untouched, and asks before a recovery."""
+"""A PVC or a volume of a later release is reported and left untouched, and a recovery then requires approval."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_an_orphaned_volume_with_a_newer_layout_prevents_adoption() -> None:
     assert not [effect for effect in plan.effects if isinstance(effect, fx.DeletePod | fx.AnnotateClaim)]
 
 
-def test_the_layout_that_stage_refused_is_recorded_and_is_no_damage() -> None:
+def test_layout_that_stage_rejects_is_recorded_as_newer_and_not_as_damaged() -> None:
     world = World().running()
     world.kill(*world.living())
     staged = step_until_candidates_have_pods(world)
@@ -122,7 +122,7 @@ def test_the_record_of_a_newer_layout_is_cleared_when_a_node_stages_the_volume()
 
 
 @pytest.mark.parametrize("newer", ["annotation", "layout"])
-def test_a_recovery_needs_approval_and_no_joiner_reuses_the_volume(newer) -> None:
+def test_newer_volume_makes_recovery_require_approval_and_is_not_reused_by_joiners(newer) -> None:
     world = World().running()
     volume = max(world.claims)
     world.kill(*world.living())

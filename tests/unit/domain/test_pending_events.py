@@ -16,29 +16,29 @@ def events(*reasons: str) -> list[PendingEvent]:
     return made
 
 
-def test_events_of_one_pass_keep_their_order_and_are_told_apart() -> None:
+def test_events_of_one_reconcile_are_ordered_and_distinct() -> None:
     told = events("QuorumLost", "QuorumLost", "RecoveryStarted")
     assert sorted(event.at for event in told) == [event.at for event in told]
     assert len({publication(event) for event in told}) == 3
 
 
-def test_an_event_read_back_from_the_api_server_is_the_one_that_was_published() -> None:
+def test_event_keeps_its_identity_after_serialization() -> None:
     [event] = events("QuorumLost")
     stored = PendingEvent.model_validate_json(event.model_dump_json(by_alias=True))
     assert publication(stored) == publication(event)
 
 
-def test_what_is_published_is_dropped_and_the_rest_is_kept() -> None:
+def test_only_unpublished_events_stay_pending() -> None:
     lost, started = events("QuorumLost", "RecoveryStarted")
     assert still_pending([lost, started], frozenset({publication(lost)}), NOW) == [started]
 
 
-def test_what_cannot_be_published_is_given_up_in_the_end() -> None:
+def test_unpublished_events_expire() -> None:
     told = events("QuorumLost")
     assert still_pending(told, frozenset(), NOW + FORGOTTEN_AFTER - timedelta(seconds=1)) == told
     assert still_pending(told, frozenset(), NOW + FORGOTTEN_AFTER + timedelta(seconds=1)) == []
 
 
-def test_of_too_many_the_newest_are_kept() -> None:
+def test_oldest_events_are_dropped_above_the_limit() -> None:
     many = events(*["QuorumLost"] * (KEPT + 5))
     assert still_pending(many, frozenset(), NOW) == many[5:]

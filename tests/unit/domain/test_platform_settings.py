@@ -31,7 +31,7 @@ ALLOWED = {**SECTION, "allowVirtual": True}
         ({"confidential": ALLOWED, "attestation": {"snpEndorsementsFile": "/file"}}, None, "VirtualAllowed"),
     ],
 )
-def test_a_virtual_first_node(spec, hold, reason):
+def test_virtual_first_node_blocks_the_opening_only_if_snp_is_required(spec, hold, reason):
     first = NodeRecord(
         name="a",
         volume="v",

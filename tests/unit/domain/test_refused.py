@@ -1,4 +1,4 @@
-"""What is decided while the API server refuses what was asked for."""
+"""The operator's decisions while the API server rejects its requests."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def refused(effect: Effect, about: str = "Pod r-a", since: float = 0, **fields: 
 
 
 def reconcile(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[str, Any] | None = None) -> Plan:
-    """A pass over an attempt: the nodes a, b and c have ended, candidates' pods are as given."""
+    """Reconcile an attempt in which the nodes a, b and c have terminated. `pods` are the candidates' pods."""
     ended = [given.record(name, ended=given.end(), stop="Fenced", released=True) for name in "abc"]
     nodes = [
         given.record(
@@ -63,7 +63,7 @@ def attempted(plan: Plan) -> Attempt:
     return plan.status.attempt
 
 
-def test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it() -> None:
+def test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook() -> None:
     plan = reconcile(given.attempt(given.candidate("a")), refused(CreateNode("r-a")), after=100_000)
     (found,) = attempted(plan).candidates
     assert (found.stage, found.result) == (CandidateStage.REFUSED, None)
@@ -77,7 +77,7 @@ def test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it(
     assert CreateNode("r-a") in plan.effects
 
 
-def test_the_time_of_a_candidate_begins_when_its_pod_is_not_refused_any_more() -> None:
+def test_candidate_deadline_restarts_when_its_pod_is_no_longer_rejected() -> None:
     waiting = given.candidate("a", stage=CandidateStage.REFUSED)
     plan = reconcile(given.attempt(waiting), after=100_000)
     (found,) = attempted(plan).candidates
@@ -87,7 +87,7 @@ def test_the_time_of_a_candidate_begins_when_its_pod_is_not_refused_any_more() -
     assert "webhook" not in plan.status.message
 
 
-def test_where_the_others_suffice_a_refused_candidate_is_done_without_after_a_while() -> None:
+def test_rejected_candidate_is_skipped_after_a_delay_if_the_others_suffice() -> None:
     three = given.attempt(
         given.candidate("a", stage=CandidateStage.REFUSED),
         given.recovered("b", "2.20"),
@@ -110,7 +110,7 @@ def test_where_the_others_suffice_a_refused_candidate_is_done_without_after_a_wh
         assert (found.node is None) == (expected is not None)
 
 
-def test_where_they_do_not_suffice_it_is_waited_for() -> None:
+def test_recovery_waits_for_a_rejected_candidate_if_the_others_do_not_suffice() -> None:
     plan = reconcile(
         given.attempt(
             given.candidate("a"), given.candidate("b", node=None, result=CandidateResult.EMPTY, stage="Done")
@@ -122,7 +122,7 @@ def test_where_they_do_not_suffice_it_is_waited_for() -> None:
     assert plan.status.reason == "Candidates"
 
 
-def test_a_node_that_cannot_be_told_to_stop_is_not_given_up_for_not_stopping() -> None:
+def test_fencing_does_not_time_out_while_the_pod_deletion_is_rejected() -> None:
     running = given.record("a", stop="Fenced", attempt=None)
     others = [given.record(name, ended=given.end(), stop="Fenced") for name in "bc"]
     unfenced = given.candidate("a", node=None, generation=None, stage="Fencing")
@@ -140,7 +140,7 @@ def test_a_node_that_cannot_be_told_to_stop_is_not_given_up_for_not_stopping() -
 
 
 @pytest.mark.parametrize("held", [True, False], ids=["its pod is held", "its pod is let go"])
-def test_no_candidate_starts_beside_a_node_that_is_only_said_to_be_gone_until_its_pod_is_let_go(held: bool) -> None:
+def test_candidate_starts_only_after_the_pod_of_an_out_of_service_node_is_released(held: bool) -> None:
     gone = Ended(evidence=TerminationEvidence.OUT_OF_SERVICE, at=given.START)
     record = given.record("a", ended=gone, stop="Fenced")
     recovers = given.record(
@@ -155,7 +155,7 @@ def test_no_candidate_starts_beside_a_node_that_is_only_said_to_be_gone_until_it
     assert ReleasePod("a", "uid-a") in changes
 
 
-def test_a_claim_that_was_refused_is_asked_for_until_it_is_there() -> None:
+def test_pvc_that_was_never_created_is_requested_again() -> None:
     joiner = given.record("a", node_id=None)
     status = given.status(joiner, volumes=[given.volume("v-a", uid=None)])
     context = given.context(status, claims={})
@@ -165,7 +165,7 @@ def test_a_claim_that_was_refused_is_asked_for_until_it_is_there() -> None:
 
 
 @pytest.mark.parametrize(("uid", "stop"), [(None, None), ("uid-v-a", "VolumeGone")], ids=["never made", "gone"])
-def test_a_claim_is_gone_only_if_it_was_there(uid: str | None, stop: str | None) -> None:
+def test_joiner_is_stopped_for_a_missing_pvc_only_if_the_pvc_once_existed(uid: str | None, stop: str | None) -> None:
     joiner = given.record("a", node_id=None, join_target="b")
     status = given.status(joiner, given.record("b"), volumes=[given.volume("v-a", uid=uid), given.volume("v-b")])
     context = given.context(status, claims={"v-b": given.claim("v-b")})
@@ -173,7 +173,7 @@ def test_a_claim_is_gone_only_if_it_was_there(uid: str | None, stop: str | None)
     assert context.status.nodes[0].stop == stop
 
 
-def test_a_volume_is_not_given_up_while_what_reads_it_is_refused() -> None:
+def test_scan_does_not_time_out_while_the_scanner_pod_is_rejected() -> None:
     claim = given.claim("v")
     no = refused(ScanVolume("v", claim.uid), "Pod scanner")
     assert scan_failure(given.context(given.status(), after=90_000), claim, given.START) is not None
@@ -190,14 +190,16 @@ def test_a_volume_is_not_given_up_while_what_reads_it_is_refused() -> None:
     ],
     ids=["labelled", "the label was refused", "not Ready", "going"],
 )
-def test_a_node_serves_if_the_service_sends_clients_to_it(fields: dict[str, Any], expected: bool) -> None:
+def test_serving_node_receives_traffic_only_if_its_pod_is_labeled_ready_and_not_deleted(
+    fields: dict[str, Any], expected: bool
+) -> None:
     context = given.context(given.status(given.record("a", serving=True)), pods={"a": given.pod("a", **fields)})
     assert receives_traffic(context, context.status.nodes[0]) is expected
     context.status.nodes[0].serving = False
     assert not receives_traffic(context, context.status.nodes[0])
 
 
-def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more(wording) -> None:
+def test_ready_condition_counts_labeled_pods_and_reports_rejected_label_updates(wording) -> None:
     status = given.status(
         *(given.record(name, serving=True, joined_at=given.START) for name in "abc"),
         configuration=given.configuration("a", "b", "c"),
@@ -217,13 +219,13 @@ def test_ready_counts_the_labels_that_are_there_and_says_why_there_are_not_more(
 @pytest.mark.parametrize(
     ("passing", "age", "told"), [(False, 0, True), (True, 0, False), (True, GRACE_PERIOD.total_seconds(), True)]
 )
-def test_what_may_pass_is_told_when_it_stays(passing: bool, age: float, told: bool) -> None:
+def test_transient_rejection_is_reported_only_after_the_grace_period(passing: bool, age: float, told: bool) -> None:
     context = given.context(given.status(), after=age, refusals=(refused(CreateNode("r-a"), passing=passing),))
     assert bool(find_obstacles(context)) is told
     assert bool([*refusal_events(context)]) is told
 
 
-def test_a_refusal_is_an_event_once() -> None:
+def test_repeated_rejection_emits_one_event() -> None:
     no = refused(CreateNode("r-a"))
     first = given.context(given.status(), refusals=(no,))
     second = given.context(given.status(obstacles=find_obstacles(first)), refusals=(no,))

@@ -19,7 +19,7 @@ def requeue_delay(world: World) -> float:
 
 
 def lost_with_silent_candidates() -> World:
-    """All nodes have ended; the candidates have started, and have said nothing yet."""
+    """Return a network that lost all nodes, and whose candidates have started but not responded yet."""
     world = World().running()
     world.kill(*world.living())
     while world.status.attempt is None or not all(c.node for c in world.status.attempt.candidates):
@@ -29,20 +29,20 @@ def lost_with_silent_candidates() -> World:
     return world
 
 
-def test_nothing_going_on_is_looked_at_seldom() -> None:
+def test_healthy_network_uses_the_steady_requeue_delay() -> None:
     world = World().running()
     world.settle()
     assert requeue_delay(world) == STEADY
 
 
-def test_a_node_that_has_just_started_is_asked_again_at_once_and_later_with_patience() -> None:
+def test_starting_node_is_polled_quickly_at_first_and_then_more_slowly() -> None:
     world = lost_with_silent_candidates()
     assert requeue_delay(world) == EAGER
     later = replace(world.observe(), now=world.now + JUST_STARTED + timedelta(seconds=1))
     assert decide(later).wake_after == BUSY
 
 
-def test_members_are_waited_for_without_haste_until_they_have_accepted() -> None:
+def test_requeue_delay_shortens_after_members_accept_the_recovered_service() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -59,7 +59,7 @@ LONG_AGO = at(-3600)
 @pytest.mark.parametrize(
     ("since", "seconds"), [(at(0), WAITING), (at(-100), 10.0), (at(-300), PATIENT), (LONG_AGO, PATIENT)]
 )
-def test_the_longer_a_network_cannot_start_the_more_patient_the_operator_is(since: datetime, seconds: float) -> None:
+def test_requeue_delay_grows_while_missing_inputs_block_the_start(since: datetime, seconds: float) -> None:
     waits = context(NetworkStatus(phase=Phase.CREATING, phase_since=since), inputs=inputs("ConfigMap m does not exist"))
     assert requeue_after(waits) == seconds
 
@@ -73,5 +73,5 @@ def test_the_longer_a_network_cannot_start_the_more_patient_the_operator_is(sinc
     ],
     ids=["its first node is there", "it serves", "it is recovered"],
 )
-def test_patience_is_only_for_those_that_have_nothing_yet(of: NetworkStatus) -> None:
+def test_missing_inputs_cause_no_backoff_once_the_network_has_started(of: NetworkStatus) -> None:
     assert requeue_after(context(of, inputs=inputs("ConfigMap m does not exist"))) <= STEADY

@@ -38,7 +38,7 @@ def foreign_writes(source):
                 yield f"{function.name}: {ast.unparse(node)}"
 
 
-def test_no_rule_writes_to_what_it_was_given():
+def test_no_rule_mutates_its_arguments():
     writers = {"steps", "draft.py", "backups"}  # `backups` decides the status of other kinds, on its own copies.
     rules = (path for path in Path(domain.__path__[0]).rglob("*.py") if not writers & {*path.parts[-2:]})
     assert [write for path in rules for write in foreign_writes(path.read_text())] == []
@@ -54,7 +54,7 @@ def test_no_rule_writes_to_what_it_was_given():
         "copy = record.model_copy(); copy.ended.at = context.now",
     ],
 )
-def test_a_write_is_found(body):
+def test_checker_detects_a_mutated_argument(body):
     assert list(foreign_writes(f"def rule(context, record):\n    {body}"))
 
 
@@ -72,5 +72,5 @@ def test_no_step_ignores_the_effects_or_events_of_a_rule():
     assert list(ignored_results(path.read_text() for path in Path(domain.__path__[0]).rglob("*.py"))) == []
 
 
-def test_an_ignored_result_is_found():
+def test_checker_detects_an_ignored_result():
     assert list(ignored_results(["def rule() -> list[Event]: ...", "rules.rule()"])) == ["rules.rule()"]

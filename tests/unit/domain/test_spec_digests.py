@@ -40,7 +40,7 @@ from unit.domain.given import at, context, inputs, record, spec, status
         {"pods": {"hostSpread": "Preferred"}},
     ],
 )
-def test_all_that_pods_are_made_of_makes_a_difference(fields: dict[str, Any]) -> None:
+def test_pod_settings_change_the_pod_spec_digest(fields: dict[str, Any]) -> None:
     assert pod_spec_digest(spec(**fields)) != pod_spec_digest(spec())
 
 
@@ -58,7 +58,7 @@ def test_all_that_pods_are_made_of_makes_a_difference(fields: dict[str, Any]) ->
         {"storage": {"retention": "KeepLineages", "scrubInterval": "1h"}},
     ],
 )
-def test_what_pods_are_not_made_of_makes_none(fields: dict[str, Any]) -> None:
+def test_other_settings_do_not_change_the_pod_spec_digest(fields: dict[str, Any]) -> None:
     assert pod_spec_digest(spec(**fields)) == pod_spec_digest(spec())
 
 
@@ -90,19 +90,19 @@ def test_what_pods_are_not_made_of_makes_none(fields: dict[str, Any]) -> None:
     ],
     ids=str,
 )
-def test_what_nodes_that_run_are_replaced_for(fields: dict[str, Any], replaced: bool) -> None:
+def test_revision_digest_changes_only_for_settings_that_replace_nodes(fields: dict[str, Any], replaced: bool) -> None:
     assert (revision_digest(spec(**fields)) != revision_digest(spec())) is replaced
 
 
-def test_an_operator_that_computes_revisions_otherwise_would_replace_every_node_there_is() -> None:
+def test_revision_digest_is_stable_so_that_operator_upgrades_replace_no_node() -> None:
     rich = spec(
         logLevel="Debug", snapshots={"txCount": 500, "keep": 2}, pods={"runAsUser": 7, "hostSpread": "Preferred"}
     )
     assert revision_digest(rich) == "92643d93c64fd9e1"
 
 
-def test_nodes_that_an_earlier_operator_has_planned_are_still_made_of_the_spec() -> None:
-    """What the first operator computes. Otherwise, one that takes over in the middle of a recovery begins anew."""
+def test_digests_match_those_of_the_first_release() -> None:
+    """If these digests changed, an operator upgrade during a recovery would restart the recovery."""
     rich = spec(ccfVersion=None, logLevel="Debug", snapshots={"txCount": 500}, pods={"runAsUser": 7})
     planned = record("a", generation=2, join_address="b.bank-nodes:8080", planned_at=at(0.5))
     assert pod_spec_digest(rich) == "92643d93c64fd9e1"
@@ -111,26 +111,26 @@ def test_nodes_that_an_earlier_operator_has_planned_are_still_made_of_the_spec()
     assert storage_digest(spec(storage={"size": "20Gi"})) == "570550ef389b3454"
 
 
-def test_claims_are_made_of_the_storage() -> None:
+def test_storage_digest_depends_on_the_storage_class_and_not_on_the_image() -> None:
     assert storage_digest(spec(storage={"storageClassName": "fast"})) != storage_digest(spec())
     assert storage_digest(spec(image="ccf:8")) == storage_digest(spec(storage={"size": "10Gi"}))
 
 
 def first_node() -> NodeRecord:
-    """A first node, just planned."""
+    """Return the record of a first node that was just planned."""
     ctx = context(status())
     plan_first_node(ctx)
     return ctx.status.nodes[0]
 
 
-def test_a_first_node_is_made_of_its_files_too() -> None:
+def test_planned_first_node_is_invalid_after_the_constitution_or_threshold_changes() -> None:
     of, others = first_node(), SpecReferences(constitution=(("actions.js", "// others"),), members=inputs().members)
     assert spec_of_node(spec(image="ccf:8"), inputs(), of) == spec()
     assert spec_of_node(spec(), others, of) is None
     assert spec_of_node(spec(recoveryThreshold=1), inputs(), of) is None
 
 
-def test_no_two_nodes_are_planned_with_the_same_and_what_becomes_of_one_makes_no_difference() -> None:
+def test_node_digest_depends_on_the_generation_and_not_on_runtime_state() -> None:
     of = record("a", planned_at=at(0.123456))
     assert node_digest(of) != node_digest(of.model_copy(update={"generation": of.generation + 1}))
     became = NodeRecord.model_validate_json(of.model_dump_json()).model_copy(update={"serving": True, "attempt": 3})

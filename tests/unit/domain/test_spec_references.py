@@ -1,4 +1,4 @@
-"""What a spec refers to: resolved, or said in words that tell a person what to do."""
+"""The references in a spec are resolved, or reported with a message that explains the fix."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def problems(wanted: CCFNetworkSpec, **config_maps: dict[str, str] | None) -> st
     return "; ".join(resolve(wanted, {"code": CONSTITUTION, "people": MEMBERS, **config_maps}).problems)
 
 
-def test_everything_there() -> None:
+def test_valid_references_resolve_without_problems() -> None:
     found = resolve(spec(member={"data": {"office": 3}}), {"code": CONSTITUTION, "people": MEMBERS})
 
     assert found.problems == ()
@@ -77,13 +77,13 @@ def test_everything_there() -> None:
     assert found.members[0].data == {"office": 3}
 
 
-def test_the_order_given_is_kept() -> None:
+def test_constitution_files_keep_the_specified_order() -> None:
     found = resolve(spec(files=["b.js", "README"]), {"code": CONSTITUTION, "people": MEMBERS})
 
     assert [name for name, _ in found.constitution] == ["b.js", "README"]
 
 
-def test_only_what_is_referred_to_is_asked_for() -> None:
+def test_only_referenced_config_maps_are_needed() -> None:
     inline = spec(member={"certificate": {"value": CERTIFICATE}, "encryptionPublicKey": {"value": _public(RSA)}})
 
     assert needed_config_maps(spec()) == {"code", "people"}
@@ -91,7 +91,7 @@ def test_only_what_is_referred_to_is_asked_for() -> None:
     assert problems(inline, people=None) == ""
 
 
-def test_what_is_missing_is_named(wording) -> None:
+def test_missing_config_map_or_key_is_named_in_the_problem(wording) -> None:
     for found, names in (
         (problems(spec(), code=None), ["code"]),
         (problems(spec(), people=None), ["people", "alice"]),
@@ -104,7 +104,7 @@ def test_what_is_missing_is_named(wording) -> None:
         assert found == wording
 
 
-def test_what_does_not_parse_is_said_and_never_raised(wording) -> None:
+def test_invalid_certificate_or_key_is_reported_without_an_exception(wording) -> None:
     elliptic = _public(ec.generate_private_key(ec.SECP256R1()))
     for key, value in (("cert.pem", "nonsense"), ("key.pem", "nonsense"), ("key.pem", elliptic)):
         found = problems(spec(), people={**MEMBERS, key: value})
@@ -112,7 +112,7 @@ def test_what_does_not_parse_is_said_and_never_raised(wording) -> None:
         assert found == wording
 
 
-def test_a_private_key_is_refused_and_not_repeated(wording) -> None:
+def test_private_key_is_rejected_and_not_included_in_the_message(wording) -> None:
     said = problems(spec(), people={**MEMBERS, "key.pem": PRIVATE})
 
     assert "alice" in said
@@ -130,9 +130,7 @@ def test_a_private_key_is_refused_and_not_repeated(wording) -> None:
     ],
     ids=["text", "what JSON escapes", "what is not ASCII", "the constitution"],
 )
-def test_more_than_a_config_map_holds_is_refused_before_it_is_tried(
-    data: dict[str, str] | None, named: str, wording
-) -> None:
+def test_inputs_above_the_config_map_size_limit_are_rejected(data: dict[str, str] | None, named: str, wording) -> None:
     code = {"a.js": "x" * (SIZE_LIMIT + 1 if data is None else 1)}
     found = problems(spec(member={"data": data}), code=code)
     assert str(SIZE_LIMIT) in found
@@ -140,5 +138,5 @@ def test_more_than_a_config_map_holds_is_refused_before_it_is_tried(
     assert re.sub(r"\d+", "<n>", found) == wording  # the size of the certificate varies
 
 
-def test_what_fits_is_taken() -> None:
+def test_inputs_within_the_size_limit_are_accepted() -> None:
     assert not problems(spec(member={"data": {"text": "x" * 400_000}}), code={"a.js": "x" * 400_000})

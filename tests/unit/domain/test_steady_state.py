@@ -25,7 +25,7 @@ def at_rest(**spec: object) -> World:
     return world
 
 
-def test_a_network_that_is_well_may_be_let_be() -> None:
+def test_healthy_network_is_idle() -> None:
     found = steady(at_rest())
     assert found is not None
     assert len(found.nodes) == 3
@@ -40,13 +40,13 @@ def test_a_network_that_is_well_may_be_let_be() -> None:
     ],
     ids=["a node ends", "a node is silent", "all end"],
 )
-def test_one_of_which_anything_is_awaited_may_not(happens: Callable[[World], None]) -> None:
+def test_network_with_a_failed_or_unresponsive_node_is_not_idle(happens: Callable[[World], None]) -> None:
     world = at_rest()
     happens(world)
     assert steady(world) is None
 
 
-def test_nor_may_one_that_lacks_a_node_which_is_tried_again_later() -> None:
+def test_network_with_too_few_nodes_is_not_idle() -> None:
     world = at_rest()
     world.spec = world.spec.model_copy(update={"nodes": 4})
     observed = world.observe()
@@ -67,7 +67,7 @@ OPEN = ProposalState("1234", "a" * 64, "Open", frozenset(), ())
     ],
     ids=["nothing to propose", "no member yet", "members at work", "not all was heard", "nothing was heard"],
 )
-def test_one_with_a_member_of_the_operators_may_while_nobody_proposes_anything(
+def test_network_with_an_operator_member_is_idle_only_if_governance_is_known_to_be_idle(
     member: dict[str, object], said: GovernanceState | None, rests: bool
 ) -> None:
     world = at_rest(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
@@ -87,7 +87,7 @@ def test_one_with_a_member_of_the_operators_may_while_nobody_proposes_anything(
         pytest.param("7.0.22", 60_001, True, False, id="the member is to shorten it"),
     ],
 )
-def test_nor_may_one_whose_snapshots_by_time_are_left_to_the_operator(
+def test_network_is_not_idle_if_the_operator_must_trigger_timed_snapshots(
     version: str, own_ms: int | None, member: bool, rests: bool
 ) -> None:
     governance = {"operatorMember": {"secretRef": {"name": "operator"}}} if member else {}
@@ -100,12 +100,12 @@ def test_nor_may_one_whose_snapshots_by_time_are_left_to_the_operator(
     assert (steady_network(ReadOnlyContext(observed, known)) is not None) is rests
 
 
-def test_nor_may_one_whose_volumes_are_read_more_often() -> None:
+def test_network_with_a_short_scrub_interval_is_not_idle() -> None:
     assert steady(at_rest(storage={"scrubInterval": "1m"})) is None
 
 
 @pytest.mark.parametrize(("minutes", "stays"), [(5, True), (55, True), (60, False)])
-def test_time_alone_brings_no_pass_before_the_resync(minutes: int, stays: bool) -> None:
+def test_idle_network_stays_idle_until_the_resync(minutes: int, stays: bool) -> None:
     observed = at_rest(storage={"scrubInterval": "0s"}).observe()
     assert (
         LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=minutes))
@@ -113,12 +113,12 @@ def test_time_alone_brings_no_pass_before_the_resync(minutes: int, stays: bool) 
     )
 
 
-def test_what_is_due_by_the_clock_brings_one() -> None:
+def test_due_scrub_ends_the_idle_state() -> None:
     observed = at_rest(storage={"scrubInterval": "30m"}).observe()
     assert not LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=45))
 
 
-def test_one_pass_is_enough_unless_it_does_more_than_every_pass_does() -> None:
+def test_starting_a_scrub_is_not_a_routine_maintenance_effect() -> None:
     observed = at_rest(storage={"scrubInterval": "30m"}).observe()
     assert only_maintains(decide(observed).effects)
     assert not only_maintains(decide(replace(observed, now=observed.now + timedelta(minutes=45))).effects)

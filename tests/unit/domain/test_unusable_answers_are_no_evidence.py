@@ -14,7 +14,7 @@ UNKNOWN = "Hibernating"
 
 
 @pytest.mark.parametrize(("membership", "proven"), [("Active", False), (UNKNOWN, False), ("Retired", True)])
-def test_only_a_retired_survivor_cannot_contradict_a_loss_of_quorum(membership, proven):
+def test_survivor_with_a_newer_configuration_disproves_quorum_loss_unless_retired(membership, proven):
     said = answers("c", configs=[config("c", "d", "e", seqno=30)])
     said = replace(said, consensus=replace(said.consensus, membership=membership))
     nodes = record("a", ended=end()), record("b", ended=end()), record("c")

@@ -1,4 +1,4 @@
-"""An operator is upgraded in the middle of a recovery: the next one goes on with the attempt that it finds."""
+"""An operator that is upgraded during a recovery continues the existing attempt."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ STATES = {
     ServiceState.RECOVERING: StartupState.PART_OF_PUBLIC_NETWORK,
     ServiceState.OPEN: StartupState.PART_OF_NETWORK,
 }
-"""States of the nodes of a recovered service, by its own."""
+"""The state of the nodes in each state of a recovered service."""
 
 
 def said_by(record: NodeRecord, attempt: Attempt, service: ServiceState) -> NodeAnswers:
-    """What a node says that the attempt has made: a candidate is a service of its own until a winner is chosen."""
+    """Return the responses of a node of the attempt. Each candidate is a separate service until a winner is chosen."""
     key = next((c.service_key for c in attempt.candidates if c.node == record.name), None)
     members, primary = [record.node_id], record.node_id
     if attempt.winner is not None and attempt.network is not None:
@@ -64,7 +64,7 @@ def said_by(record: NodeRecord, attempt: Attempt, service: ServiceState) -> Node
 
 
 def observed(of: NetworkStatus, seconds: int, service: ServiceState = ServiceState.RECOVERING) -> Observation:
-    """All that the status says is there, as it was, so many seconds after the present phase began."""
+    """Return an observation that matches the status, `seconds` after the current phase began."""
     assert of.attempt is not None
     assert of.phase_since is not None
     running = [record for record in of.nodes if record.ended is None and record.node_id is not None]
@@ -80,7 +80,7 @@ def observed(of: NetworkStatus, seconds: int, service: ServiceState = ServiceSta
 
 
 @pytest.mark.parametrize("phase", [name for name, written in WRITTEN_BEFORE.items() if "attempt" in written])
-def test_the_attempt_of_an_earlier_operator_goes_on(phase: str) -> None:
+def test_attempt_of_an_earlier_release_continues_after_the_upgrade(phase: str) -> None:
     before = NetworkStatus.model_validate(from_stored(WRITTEN_BEFORE[phase]))
     assert before.attempt is not None
     status = before
@@ -105,8 +105,8 @@ def test_the_attempt_of_an_earlier_operator_succeeds() -> None:
     assert after.counters.next_attempt == before.counters.next_attempt
 
 
-def test_a_node_that_was_silent_for_long_before_an_upgrade_is_so_after_it() -> None:
-    """Version 0.1.0 wrote the evidence in words alone."""
+def test_network_with_an_unresponsive_node_stays_degraded_after_the_upgrade() -> None:
+    """Version 0.1.0 stored the quorum evidence only as text."""
     nodes = [given.record(name, joined_at=given.START, serving=True) for name in "abc"]
     status = given.status(*nodes, configuration=given.configuration("a", "b", "c"))
     heard = given.quorum("a", "b", members=("a", "b", "c"))

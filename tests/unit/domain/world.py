@@ -1,4 +1,4 @@
-"""A network of the simulation, driven by names: what tests of whole decisions do to it and ask of it."""
+"""A simulated network for tests that span many reconciles. Tests refer to its pods and PVCs by name."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ __all__ = ["UID", "Service", "World", "digest"]
 
 
 class _Noted(History):
-    """A history that notes the answers to decisions, and which nodes were ended while they ran."""
+    """A history that records the results of decisions, and the pods that were deleted while CCF was running."""
 
     def __init__(self, nodes: int, machines: int, **spec: object) -> None:
         super().__init__(nodes, machines, **spec)
@@ -42,7 +42,7 @@ class _Noted(History):
 
 
 class _Claims(MutableMapping[str, Claim]):
-    """The claims; whoever takes one away is a person."""
+    """The PVCs by name. Deleting an entry counts as a deletion by an administrator."""
 
     def __init__(self, history: History) -> None:
         self._history = history
@@ -65,7 +65,7 @@ class _Claims(MutableMapping[str, Claim]):
 
 @dataclass(frozen=True)
 class Service:
-    """A CCF service, as its nodes' logs have it."""
+    """A CCF service, derived from the logs of its nodes."""
 
     ccf: Ccf
     key: str
@@ -89,12 +89,15 @@ class Service:
 
 
 class World:
-    """Drive it with `settle`, look at `status`, break things with `kill`, `silence`, `del world.claims[name]`."""
+    """A simulated network and its operator.
+
+    Advance it with `settle` and inspect `status`. Inject faults with `kill`, `silence` or `del world.claims[name]`.
+    """
 
     def __init__(self, nodes: int = 3, **spec: object) -> None:
         self.history = _Noted(nodes, 9, **spec)
 
-    # What it is made of
+    # State
 
     @property
     def status(self) -> NetworkStatus:
@@ -158,12 +161,12 @@ class World:
 
     @property
     def annotations(self) -> dict[str, dict[str, str]]:
-        """Of the claims that have any."""
+        """The annotations of each PVC that has any."""
         return {name: claim.annotations for name, claim in self.claims.items() if claim.annotations}
 
     @property
     def ledgers(self) -> dict[tuple[str, int], list[Entry]]:
-        """What each generation of each volume holds."""
+        """The ledger entries in each generation of each volume."""
         return {
             (name, number): list(generation.entries)
             for name, claim in self.claims.items()
@@ -180,7 +183,7 @@ class World:
 
     @property
     def services(self) -> list[Service]:
-        """Every service that was ever made, candidates' too, the oldest first."""
+        """Every service that was ever created, including those of candidates, oldest first."""
         made = {digest(f"service of {name}") for name in self.history.ccf.processes}
         keys = (e.service for p in self.history.ccf.processes.values() for e in p.log if e.service in made)
         return [Service(self.history.ccf, key) for key in dict.fromkeys(keys) if key is not None]
@@ -222,20 +225,20 @@ class World:
         leader = self.history.ccf.leader(service.key)
         return leader.node_id if leader is not None else None
 
-    # What happens
+    # Reconciles and faults
 
     def step(self, crash_after: int | None = None) -> Plan:
-        """One pass; `crash_after` n: the operator dies after n effects."""
+        """Run one reconcile. With `crash_after`, the operator crashes after that many effects."""
         plan = self.history.reconcile(stop_after=crash_after)
         self.history.late.clear()
         return plan
 
     def settle(self, limit: int = 80) -> None:
-        """Look until nothing changes any more."""
+        """Reconcile until nothing changes."""
         self.history.settle(limit)
 
     def running(self) -> World:
-        """Create, open, settle."""
+        """Create the network, open its service, and reconcile until nothing changes."""
         self.settle()
         self.open()
         self.settle()
@@ -255,7 +258,7 @@ class World:
             self.history.process(name).mute = False
 
     def boot_again(self) -> None:
-        """All machines have booted since their nodes started, as a pass would show that comes too late."""
+        """Change the boot ID of every Kubernetes node, as if all had rebooted since the last reconcile."""
         for machine in self.machines.values():
             machine.boot += 1
 
@@ -264,7 +267,7 @@ class World:
             claim.annotations.clear()
 
     def delete(self) -> None:
-        """Delete the network object; its pods end and are released, its volumes stay."""
+        """Delete the CCFNetwork. Its pods terminate and are released, and its PVCs remain."""
         self.deleting = True
         for _ in range(20):
             if self.gone:
@@ -273,24 +276,24 @@ class World:
         raise AssertionError("the deletion hangs")
 
     def create_again(self) -> None:
-        """Apply the same manifest once more: another object, of which nothing is known."""
+        """Apply the same manifest again, which creates a CCFNetwork with a new UID and no status."""
         self.history.cluster.network_uid = "f" + self.history.cluster.network_uid[1:]
         self.history.deleting = self.history.gone = False
         self.history.cluster.identity = None
         self.history.lose_status()
 
     def lose_status(self) -> None:
-        """The status is gone, the object stays."""
+        """Erase the status of the CCFNetwork."""
         self.history.lose_status()
 
-    # What members and clients do
+    # Actions of members and clients
 
     def open(self) -> None:
         self.history.open()
         self.history.pass_time(0)
 
     def write(self, count: int = 1) -> TxID:
-        """Commit transactions in the open service; the last one's TxID."""
+        """Commit transactions in the open service, and return the last TxID."""
         return self.write_to(self.service, count)
 
     def write_to(self, service: Service, count: int = 1) -> TxID:
@@ -343,7 +346,7 @@ class World:
         self.history.pass_time(0)
 
     def decide(self, action: Action, token: str, *, volume: str | None = None, reason: str | None = None) -> str:
-        """A person makes a decision; its name."""
+        """Create a CCFRecoveryDecision as an administrator, and return its name."""
         if action is Action.START:
             self.history.given_up.add(self.status.service.public_key)
         name = f"decision-{len(self.history.decisions)}"
@@ -352,7 +355,7 @@ class World:
         return name
 
     def answer(self, decision: str) -> str:
-        """What became of a decision: its one state."""
+        """Return the state of a decision, and check that the operator never reported a different one."""
         states = {state for state, _ in self.answered[decision]}
         assert len(states) == 1, f"{decision} was answered {self.answered[decision]}"
         return states.pop()

@@ -1,4 +1,4 @@
-"""What each release stored opens intact with today's code."""
+"""The current code reads the data that each release stored, without loss."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ WITH_REVISIONS = WITH_BACKUPS = [release for release in RELEASES if release != "
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_there_is_a_status_in_every_phase(release) -> None:
+def test_release_has_a_status_fixture_for_every_phase(release) -> None:
     phases = {json.loads(path.read_bytes())["phase"] for path in (FIXTURES / release / "status").iterdir()}
     prefix = "CCFNetwork.status.phase="
     released = {one.removeprefix(prefix) for one in read(release, "surface.json")["enum values"] if prefix in one}

@@ -1,4 +1,4 @@
-"""The pods that copy ledgers: what they can reach."""
+"""The volumes, credentials and identity of backup pods."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ def test_only_the_copier_can_write_to_a_volume_with_backups() -> None:
     assert [mount["readOnly"] for mount in mounts if mount["name"] == "store"] == [False, True]
 
 
-def test_whatever_reads_a_volume_runs_as_the_user_of_the_nodes() -> None:
-    """From CCF 7.0.5 on no other can read it."""
+def test_pods_that_read_a_ledger_run_as_the_user_of_the_nodes() -> None:
+    """Since CCF 7.0.5, no other user can read the ledger."""
     kept = {"persistentVolumeClaim": {"claimName": "kept"}}
     given = (orders.spec(pods={"runAsUser": 4711}, restore={"source": kept}), orders.NETWORK, "operator:1")
     backup = BackupOrder("first", "uid", CCFBackupSpec(network="bank", destination=kept), CCFBackupStatus())
@@ -59,7 +59,7 @@ def test_whatever_reads_a_volume_runs_as_the_user_of_the_nodes() -> None:
     assert {pod["spec"]["securityContext"]["runAsUser"] for pod in pods} == {4711}
 
 
-def test_credentials_are_files_in_the_pod_and_nowhere_else() -> None:
+def test_credentials_reach_the_copier_only_as_mounted_files() -> None:
     bucket = {"bucket": "backups", "endpoint": "https://s3.example", "credentialsSecretRef": {"name": "s3-keys"}}
     made = copier({"s3": bucket})
     [container] = made["spec"]["containers"]
@@ -75,7 +75,7 @@ def test_credentials_are_files_in_the_pod_and_nowhere_else() -> None:
     assert "m7" in json.dumps(made["spec"]["affinity"])
 
 
-def test_a_pod_with_an_identity_needs_no_secret() -> None:
+def test_pod_with_workload_identity_needs_no_secret() -> None:
     authority = {"configMapKeyRef": {"name": "authorities", "key": "ca.crt"}}
     bucket = {"bucket": "backups", "serviceAccountName": "copier", "certificateAuthority": authority}
     made = copier({"s3": bucket})

@@ -1,4 +1,4 @@
-"""CCF's configuration: valid by CCF's schema as the simulator knows it, and saying what the design says."""
+"""The rendered CCF configuration matches the simulator's copy of CCF's schema, and has the intended values."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def rendered(command: Command, /, **changes: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_ccf_accepts_it(command: Command) -> None:
+def test_simulator_accepts_the_configuration(command: Command) -> None:
     parsed = ccf.parse(config_json(order_of(command)), Path("/"))
 
     assert parsed is not None
@@ -36,7 +36,7 @@ def test_ccf_accepts_it(command: Command) -> None:
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_every_file_it_names_is_in_the_config_map(command: Command) -> None:
+def test_every_referenced_file_is_in_the_config_map(command: Command) -> None:
     text = config_json(order_of(command))
     data = config_map(order_of(command))["data"]
 
@@ -47,7 +47,7 @@ def test_every_file_it_names_is_in_the_config_map(command: Command) -> None:
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_peers_and_joiners_meet_names_its_certificate_is_good_for(command: Command) -> None:
+def test_node_certificate_covers_all_published_addresses(command: Command) -> None:
     config = rendered(command)
     interfaces = config["network"]["rpc_interfaces"]
 
@@ -62,7 +62,7 @@ def test_clients_can_verify_the_name_of_the_service() -> None:
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_it_can_be_asked_before_the_service_endorses_it(command: Command) -> None:
+def test_operator_interface_is_node_endorsed_and_client_interface_is_service_endorsed(command: Command) -> None:
     interfaces = rendered(command)["network"]["rpc_interfaces"]
 
     assert interfaces["operator"]["endorsement"] == {"authority": "Node"}
@@ -70,7 +70,7 @@ def test_it_can_be_asked_before_the_service_endorses_it(command: Command) -> Non
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_snapshots_are_had_where_nodes_join_and_nowhere_else(command: Command) -> None:
+def test_only_the_join_interface_serves_snapshots(command: Command) -> None:
     interfaces = rendered(command)["network"]["rpc_interfaces"]
 
     assert interfaces["join"]["endorsement"] == {"authority": "Service"}
@@ -79,7 +79,7 @@ def test_snapshots_are_had_where_nodes_join_and_nowhere_else(command: Command) -
 
 
 @pytest.mark.parametrize("closed", [{"/node/join", "/node/network/nodes/{node_id}"}, {"/node/network/nodes/{node_id}"}])
-def test_clients_are_served_all_but_what_is_closed_to_them(closed: set[str]) -> None:
+def test_client_interface_accepts_all_but_the_closed_endpoints(closed: set[str]) -> None:
     wanted = order_of(Command.JOIN)
     wanted.record.closed_endpoints = sorted(closed)
     interfaces = json.loads(config_json(wanted))["network"]["rpc_interfaces"]
@@ -106,7 +106,7 @@ def test_clients_are_served_all_but_what_is_closed_to_them(closed: set[str]) -> 
         ("6.0.17", ["SnapshotRead"], None),
     ],
 )
-def test_more_is_offered_once_every_node_knows_it(
+def test_operator_features_are_enabled_only_if_all_peers_support_them(
     peer: str, to_nodes: list[str], to_operator: list[str] | None
 ) -> None:
     newest = replace(
@@ -125,7 +125,7 @@ def test_more_is_offered_once_every_node_knows_it(
     assert config["snapshots"]["backup_fetch"] == {"enabled": True, "target_rpc_interface": "join", "max_size": "10GB"}
 
 
-def test_a_node_that_an_earlier_operator_has_planned_is_made_as_it_was_planned() -> None:
+def test_node_planned_by_an_earlier_release_has_no_join_interface() -> None:
     wanted = order_of(Command.JOIN)
     wanted.record.join_port = None
     interfaces = json.loads(config_json(wanted))["network"]["rpc_interfaces"]
@@ -137,14 +137,14 @@ def test_a_node_that_an_earlier_operator_has_planned_is_made_as_it_was_planned()
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_nothing_is_written_outside_its_own_generation(command: Command) -> None:
+def test_all_output_paths_are_in_the_current_generation(command: Command) -> None:
     config = rendered(command)
 
     written = [config["ledger"]["directory"], config["snapshots"]["directory"], *config["output_files"].values()]
     assert all(path.startswith(layout.CURRENT + "/") for path in written)
 
 
-def test_a_candidate_reads_its_lineage_in_order_and_nobody_else_reads_any() -> None:
+def test_only_a_candidate_reads_its_lineage_as_read_only_directories() -> None:
     assert rendered(Command.RECOVER)["ledger"]["read_only_directories"] == [
         "/ledger/volume/gen-0/ledger",
         "/ledger/volume/gen-3/ledger",
@@ -153,21 +153,21 @@ def test_a_candidate_reads_its_lineage_in_order_and_nobody_else_reads_any() -> N
 
 
 @pytest.mark.parametrize("command", [Command.RECOVER, Command.JOIN])
-def test_what_came_before_is_in_one_directory_where_stage_lays_it_out(command: Command) -> None:
+def test_staged_history_is_the_only_read_only_directory(command: Command) -> None:
     wanted = order_of(command)
     record = wanted.record.model_copy(update={"history": LedgerHistory()})
     config = json.loads(config_json(replace(wanted, record=record)))
     assert config["ledger"]["read_only_directories"] == ["/ledger/volume/gen-5/history"]
 
 
-def test_a_joiner_fetches_no_snapshot_and_is_noticed_before_the_primary_misses_it() -> None:
+def test_joiner_fetches_no_snapshot_and_retries_within_the_election_timeout() -> None:
     join = rendered(Command.JOIN, consensus={"electionTimeout": "1s"})["command"]["join"]
 
     assert join["fetch_recent_snapshot"] is False
     assert join["retry_timeout"] == "500ms"
 
 
-def test_certificates_last_as_long_as_asked_for() -> None:
+def test_certificate_validity_follows_the_spec() -> None:
     lifetimes = {"certificates": {"nodeValidityDays": 30, "serviceValidityDays": 90}}
 
     for command, section in ((Command.START, "start"), (Command.RECOVER, "recover")):
@@ -176,7 +176,7 @@ def test_certificates_last_as_long_as_asked_for() -> None:
         assert config["command"][section]["initial_service_certificate_validity_days"] == 90
 
 
-def test_no_threshold_is_that_of_all_members() -> None:
+def test_recovery_threshold_defaults_to_zero_for_all_members() -> None:
     def threshold(**changes: Any) -> object:
         return rendered(Command.START, **changes)["command"]["start"]["service_configuration"]["recovery_threshold"]
 
@@ -196,7 +196,7 @@ def test_members_and_constitution_are_in_the_order_given() -> None:
     assert set(start["members"][1]) == {"certificate_file"}
 
 
-def test_text_in_a_value_cannot_become_another_key() -> None:
+def test_quotes_in_a_value_cannot_inject_a_key() -> None:
     order = order_of(Command.JOIN)
     order.record.join_address = 'host:1", "follow_redirect": "x'
 

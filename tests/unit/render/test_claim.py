@@ -1,4 +1,4 @@
-"""The claim of a volume: it outlives everything."""
+"""The PVC of a ledger, which outlives its node and its network."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from ccf_operator.render.claim import claim
 from unit.render.orders import NETWORK, NODE, VOLUME, spec
 
 
-def test_nothing_takes_the_ledger_with_it() -> None:
+def test_pvc_has_no_owner_reference_but_identifies_its_network_and_node() -> None:
     manifest = claim(spec(), NETWORK, VOLUME, NODE)
 
     assert "ownerReferences" not in manifest["metadata"]
@@ -15,11 +15,11 @@ def test_nothing_takes_the_ledger_with_it() -> None:
     assert manifest["metadata"]["annotations"][labels.CREATED_FOR] == NODE
 
 
-def test_the_default_class_is_left_to_the_cluster() -> None:
+def test_storage_class_is_omitted_by_default() -> None:
     assert "storageClassName" not in claim(spec(), NETWORK, VOLUME, NODE)["spec"]
 
 
-def test_storage_is_as_asked_for() -> None:
+def test_pvc_follows_the_storage_settings() -> None:
     storage = {"size": "1Gi", "storageClassName": "fast", "accessMode": "ReadWriteOncePod"}
     made = claim(spec(storage=storage), NETWORK, VOLUME, NODE)["spec"]
 

@@ -11,7 +11,7 @@ from unit.render import orders
 CANDIDATE = record("r", generation=3, machine=Machine(name="m7"))
 
 
-def test_it_runs_beside_its_candidate_and_can_write_nothing_of_the_ledger() -> None:
+def test_comparer_runs_on_the_candidates_host_and_cannot_write_the_ledger() -> None:
     made = comparer_pod(orders.spec(), orders.NETWORK, "operator:1", CANDIDATE)
     [container] = made["spec"]["containers"]
     assert [one.get("subPath") for one in container["volumeMounts"] if not one.get("readOnly")] == ["verified"]

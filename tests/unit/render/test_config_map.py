@@ -1,4 +1,4 @@
-"""The ConfigMap of a node: all its files, and nothing that may change under it."""
+"""The immutable ConfigMap that holds all the files of a node."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ccf_operator.render.config_map import config_map
 from unit.render.orders import CERTIFICATE, NETWORK, NODE, VOLUME, order_of
 
 
-def test_it_is_immutable_and_goes_with_the_network() -> None:
+def test_config_map_is_immutable_and_owned_by_the_network() -> None:
     manifest = config_map(order_of(Command.START))
 
     assert manifest["immutable"] is True
@@ -21,7 +21,7 @@ def test_it_is_immutable_and_goes_with_the_network() -> None:
     assert manifest["metadata"]["name"] == NODE
 
 
-def test_a_constitution_file_cannot_take_the_place_of_the_configuration() -> None:
+def test_constitution_file_cannot_overwrite_the_configuration() -> None:
     order = order_of(Command.START)
     hostile = type(order.inputs)(constitution=(("config.json", "evil"),), members=order.inputs.members)
 
@@ -31,7 +31,7 @@ def test_a_constitution_file_cannot_take_the_place_of_the_configuration() -> Non
     assert "evil" in data.values()
 
 
-def test_stage_is_told_what_to_survey_and_what_to_claim() -> None:
+def test_stage_plan_has_the_lineage_generation_and_service_to_recover() -> None:
     plan = json.loads(config_map(order_of(Command.RECOVER))["data"]["stage.json"])
 
     assert plan["lineage"] == [0, 3]
@@ -42,7 +42,7 @@ def test_stage_is_told_what_to_survey_and_what_to_claim() -> None:
     assert plan["network"]["uid"] == NETWORK.uid
 
 
-def test_a_candidate_calls_former_nodes_wherever_they_may_show_their_keys() -> None:
+def test_stage_plan_lists_the_operator_and_join_ports_of_former_nodes() -> None:
     gone = order_of(Command.JOIN).record.model_copy(update={"name": "a", "node_id": "ab", "pod_ip": "10.0.0.1"})
     older = gone.model_copy(update={"name": "b", "join_port": None})
     order = replace(order_of(Command.RECOVER), former=(gone, older))
@@ -53,15 +53,15 @@ def test_a_candidate_calls_former_nodes_wherever_they_may_show_their_keys() -> N
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_stage_understands_its_plan(command: Command) -> None:
+def test_rendered_stage_plan_parses(command: Command) -> None:
     plan = parse_plan(config_map(order_of(command))["data"]["stage.json"])
 
     assert plan.command is command
     assert plan.lineage == ((0, 3) if command is Command.RECOVER else ())
 
 
-def test_stage_is_told_the_size_of_the_ledger_where_it_was_planned_with_one() -> None:
-    """The files of a node that an earlier operator has planned stay as they are."""
+def test_stage_plan_has_a_ledger_size_only_if_the_node_record_has_one() -> None:
+    """The files of a node that an earlier release planned must not change."""
     order = order_of(Command.JOIN)
     assert "leastLedgerBytes" not in config_map(order)["data"]["stage.json"]
     sized = replace(order, record=order.record.model_copy(update={"least_ledger_bytes": 0}))

@@ -1,4 +1,4 @@
-"""Nodes of every version get a configuration that they accept, with all that the spec says of what they know."""
+"""Each CCF version gets a valid configuration, with every setting from the spec that it supports."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ SPEC: dict[str, Any] = {
     "historicalCacheSoftLimit": "1GB",
     "logFormat": "Json",
 }
-"""Every field that sets a key of the configuration, but for those that are always there."""
+"""Every spec field that sets a configuration key, except for keys that are always rendered."""
 
 RELEASES = [
     *(f"6.0.{patch}" for patch in range(LINES[6].newest.patch + 1)),
@@ -91,7 +91,7 @@ def rendered(command: Command, version: str | None = None, /, **fields: Any) -> 
 
 
 def all_fields(version: str) -> dict[str, Any]:
-    """All of SPEC that nodes of a version can be configured by."""
+    """Return the fields of SPEC that this CCF version supports."""
     fields = deepcopy(SPEC)
     for unsupported in unsupported_settings(spec(**SPEC), CCFVersion.parse(version)):
         *parents, name = unsupported.field.split(".")
@@ -100,7 +100,7 @@ def all_fields(version: str) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_no_node_is_given_a_key_that_ends_it(release: str) -> None:
+def test_configuration_has_no_key_unknown_to_its_ccf_version(release: str) -> None:
     version = CCFVersion.parse(release)
     for command in Command:
         for fields in ({}, all_fields(release)):
@@ -108,8 +108,8 @@ def test_no_node_is_given_a_key_that_ends_it(release: str) -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_the_simulator_accepts_what_nodes_are_given(release: str) -> None:
-    # Its table of keys and values is its own: what both have wrong is told by recordings of real nodes alone.
+def test_simulator_accepts_the_configuration_for_every_release(release: str) -> None:
+    # The simulator has its own schema. Only recordings of real nodes reveal a mistake that both sides share.
     accepted = schema_of(Version.parse(release))
     for command in Command:
         for fields in ({}, all_fields(release)):
@@ -117,7 +117,7 @@ def test_the_simulator_accepts_what_nodes_are_given(release: str) -> None:
 
 
 @pytest.mark.parametrize("release", ["6.0.28", "7.0.0-dev5", "7.0.0", "7.0.22"])
-def test_what_the_spec_says_reaches_every_version_that_knows_it(release: str) -> None:
+def test_spec_field_is_rendered_for_every_version_that_supports_it(release: str) -> None:
     given = {key for command in Command for key in keys_in(rendered(command, release, **all_fields(release)))}
     known = keys_of(CCFVersion.parse(release))
 
@@ -185,8 +185,10 @@ SCITT = {
         "command.start.cose_signatures.subject",
     ),
 }
-"""The keys that microsoft/scitt-ccf-ledger sets, on CCF 7.0.10, by every file of it that has a node's configuration or
-a part of one, at commit 44a1ec35faee8e1665c76a65ca92f20ba4e11bc4."""
+"""The keys that microsoft/scitt-ccf-ledger sets on CCF 7.0.10, for each of its files that contains node configuration.
+
+The source is commit 44a1ec35faee8e1665c76a65ca92f20ba4e11bc4.
+"""
 
 WITHOUT_FIELD = {
     "network.node_to_node_interface.bind_address",
@@ -200,13 +202,13 @@ WITHOUT_FIELD = {
 }
 
 
-def test_the_main_open_application_can_be_configured() -> None:
+def test_spec_can_express_the_configuration_of_scitt_ccf_ledger() -> None:
     keys = {key for of_file in SCITT.values() for key in of_file}
     assert keys <= keys_of(CCFVersion.parse("7.0.10"))
     assert {key for key in keys if origin(key) is not Origin.SPEC} == WITHOUT_FIELD
     assert all(why_owned(key) for key in WITHOUT_FIELD)
 
-    # Values of the forms that it uses: a host with its port, variables that CCF expands, the unspecified address.
+    # SCITT uses these kinds of values: a host with a port, variables that CCF expands, and the address 0.0.0.0.
     server = {"type": "THIM", "url": "$Fabric_NodeIPOrFQDN:2377"}
     fields = all_fields("7.0.10") | {
         "attestation": {**SPEC["attestation"], "snpEndorsementsServers": [server]},
@@ -220,10 +222,10 @@ def test_the_main_open_application_can_be_configured() -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_nothing_is_left_to_a_default_that_versions_treat_differently(release: str) -> None:
+def test_configuration_does_not_rely_on_version_dependent_defaults(release: str) -> None:
     configurations = {command: rendered(command, release) for command in Command}
-    # Only of a joiner that may fetch does a primary demand its newest snapshot (#7844), and only such a one asks again
-    # after `StartupSeqnoIsOld` (#7630). So no version of the operator's joiners retries that answer.
+    # A primary requires its newest snapshot only from a joiner that can fetch snapshots (#7844). Only such a joiner
+    # retries after `StartupSeqnoIsOld` (#7630). The operator's joiners therefore never retry that error.
     assert configurations[Command.JOIN]["command"]["join"]["fetch_recent_snapshot"] is False
     for configuration in configurations.values():
         assert configuration["output_files"]["pid_file"].endswith("/node.pid")
@@ -233,11 +235,11 @@ def test_nothing_is_left_to_a_default_that_versions_treat_differently(release: s
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_the_table_knows_the_keys_that_the_simulator_accepts(release: str) -> None:
+def test_key_table_matches_the_schema_of_the_simulator(release: str) -> None:
     assert sorted(_schema_keys(schema_of(Version.parse(release)))) == sorted(keys_of(CCFVersion.parse(release)))
 
 
-def test_backups_fetch_snapshots_where_they_can_verify_whom_they_ask() -> None:
+def test_backup_nodes_fetch_snapshots_from_the_join_interface() -> None:
     def shared(version: str, *peers: str) -> dict[str, Any]:
         configuration: dict[str, Any] = {
             "network": {
@@ -263,7 +265,7 @@ def test_backups_fetch_snapshots_where_they_can_verify_whom_they_ask() -> None:
     assert beside_older["network"]["rpc_interfaces"]["join"]["enabled_operator_features"] == ["SnapshotRead"]
 
 
-def test_service_data_is_there_for_who_makes_a_service() -> None:
+def test_service_data_is_rendered_only_for_start_and_recover() -> None:
     for command in (Command.START, Command.RECOVER):
         file = rendered(command, serviceData={"office": 3})["service_data_json_file"].rpartition("/")[2]
         assert json.loads(config_map(order_of(command, serviceData={"office": 3}))["data"][file]) == {"office": 3}
@@ -271,12 +273,12 @@ def test_service_data_is_there_for_who_makes_a_service() -> None:
 
 
 @pytest.mark.parametrize(("release", "option"), [("6.0.28", "--enclave-log-level"), ("7.0.0", "--log-level")])
-def test_the_log_level_is_an_option_that_the_executable_knows(release: str, option: str) -> None:
+def test_log_level_option_matches_the_ccf_version(release: str, option: str) -> None:
     assert option in ccf_container(order_of(Command.START, ccfVersion=release))["args"]
     assert supports(CCFVersion.parse(release), Capability.SINGLE_EXECUTABLE) is (option == "--log-level")
 
 
-def test_what_is_set_is_what_ccf_gets() -> None:
+def test_spec_values_are_rendered_in_ccf_format() -> None:
     config = rendered(Command.START, "7.0.22", **all_fields("7.0.22"))
     client = config["network"]["rpc_interfaces"]["client"]
     assert client["http_configuration"] == {
@@ -317,7 +319,7 @@ def _fields(schema: dict[str, Any], path: str = "") -> Iterator[str]:
 
 
 def _schema_keys(schema: Any, path: str = "") -> Iterator[str]:
-    """The keys of the simulator's schema whose values are no objects."""
+    """Yield the leaf keys of the simulator's schema."""
     match schema:
         case Null(inner) | Open(inner):
             yield from _schema_keys(inner, path)

@@ -1,4 +1,4 @@
-"""The disruption budgets: whom each protects."""
+"""Which pods each PodDisruptionBudget protects."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def protects(budget: dict[str, Any], pod_labels: dict[str, str]) -> bool:
     )
 
 
-def test_so_many_trusted_nodes_stay() -> None:
+def test_trusted_budget_protects_only_trusted_nodes() -> None:
     trusted = trusted_budget(NETWORK, 3)
     fresh = pod(order_of(Command.JOIN))["metadata"]["labels"]
 
@@ -33,7 +33,7 @@ def test_so_many_trusted_nodes_stay() -> None:
     assert protects(trusted, {**fresh, labels.TRUSTED: "true"})
 
 
-def test_a_recovery_is_never_drained_away() -> None:
+def test_recovery_budget_prevents_eviction_of_candidates_and_the_winner() -> None:
     recovery = recovery_budget(NETWORK)
     candidate = pod(order_of(Command.RECOVER))["metadata"]["labels"]
 

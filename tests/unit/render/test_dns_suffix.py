@@ -34,7 +34,7 @@ def test_only_the_headless_service_requests_records(prefix: str) -> None:
 
 
 @pytest.mark.parametrize(("suffix", "own_vm"), [("ccf.test", None), (None, True), (None, None)])
-def test_a_status_rebuild_learns_from_the_pod_how_the_node_runs(suffix, own_vm) -> None:
+def test_status_rebuild_reads_dns_suffix_and_own_vm_from_the_pod(suffix, own_vm) -> None:
     order = order_of(Command.JOIN)
     order.record.dns_suffix, order.record.own_vm = suffix, own_vm
     manifest = pod(order)

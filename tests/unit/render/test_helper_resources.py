@@ -84,7 +84,9 @@ def test_only_scanners_and_restorers_are_as_large_as_nodes_and_none_gets_devices
         (LARGE, {"limits": {"cpu": 4}}, {"max": {"cpu": "1"}}, "cpu", ("10m", "4")),
     ],
 )
-def test_values_change_only_as_far_as_needed(nodes, configured, item, name, expected) -> None:
+def test_resources_are_adjusted_minimally_to_fit_settings_and_limit_ranges(
+    nodes, configured, item, name, expected
+) -> None:
     limit_range = {"spec": {"limits": [{"type": "Container", **item}]}}
     found = helper_resources(nodes, HelperResources.model_validate(configured), [limit_range])
     assert (found["requests"].get(name), found["limits"].get(name)) == expected
@@ -110,5 +112,5 @@ def test_helper_resources_replace_no_node_and_survive_an_aborted_rollout() -> No
         ("", None),
     ],
 )
-def test_quantities(text, value) -> None:
+def test_valid_quantity_is_parsed_and_an_invalid_one_is_none(text, value) -> None:
     assert parse_quantity(text) == value

@@ -24,7 +24,7 @@ def record(name: str, **fields: object) -> NodeRecord:
     return NodeRecord.model_validate({**known, **fields})
 
 
-def test_a_sender_reads_the_volume_of_a_node_beside_it_and_is_no_node() -> None:
+def test_sender_mounts_the_source_volume_read_only_and_is_not_a_node_pod() -> None:
     source = record("bank-0a1b2-1", machine=Machine(name="m7"))
     made = history_sender_pod(
         orders.spec(), orders.NETWORK, "operator:1", record("bank-0a1b2-4"), "to", "fd00::7", source
@@ -41,7 +41,7 @@ def test_a_sender_reads_the_volume_of_a_node_beside_it_and_is_no_node() -> None:
     assert "finalizers" not in made["metadata"]
 
 
-def test_a_backfill_can_write_the_history_and_nothing_that_its_node_writes() -> None:
+def test_backfill_can_write_only_the_history_and_verified_directories() -> None:
     made = backfill_pod(orders.spec(), orders.NETWORK, "operator:1", record("j", machine=Machine(name="m7")), "j-fill")
     [container] = made["spec"]["containers"]
     assert [one.get("subPath") for one in container["volumeMounts"] if not one.get("readOnly")] == [
@@ -52,7 +52,7 @@ def test_a_backfill_can_write_the_history_and_nothing_that_its_node_writes() -> 
     assert made["metadata"]["labels"][labels.ROLE] in labels.READERS
 
 
-def test_a_joiner_and_its_sender_know_the_token_from_its_configuration() -> None:
+def test_stage_plan_of_a_joiner_has_the_token_but_does_not_record_it() -> None:
     history = LedgerHistory(least_snapshot=50, required=True, lineage=[0, 2], service="k", until="2.9", joins="n")
     node = orders.status(Command.JOIN)
     node.nodes[0].history = history
@@ -76,7 +76,7 @@ def test_a_candidate_needs_no_token() -> None:
     assert "secret" not in json.dumps(config_map(made))
 
 
-def test_a_joiner_that_is_backfilled_is_told_so_and_looks_for_earlier_services_until_it_has_them() -> None:
+def test_backfilled_joiner_is_marked_and_keeps_retrying_the_identity_history_fetch() -> None:
     node = orders.status(Command.JOIN)
     node.nodes[0].history, node.nodes[0].backfill = LedgerHistory(backfill=True), Backfill()
     node.nodes[0].image_version = "7.0.22"
@@ -86,7 +86,7 @@ def test_a_joiner_that_is_backfilled_is_told_so_and_looks_for_earlier_services_u
     assert labels.BACKFILL in pod["metadata"]["labels"]
 
 
-def test_a_joiner_is_told_who_may_serve_a_snapshot_which_changes_no_digest() -> None:
+def test_joiner_gets_snapshot_sources_without_a_change_to_its_pod() -> None:
     node = orders.status(Command.JOIN)
     node.nodes[0].history, node.nodes[0].join_target = LedgerHistory(least_snapshot=50), "winner"
     alone = order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE)
@@ -105,7 +105,7 @@ def test_a_joiner_is_told_who_may_serve_a_snapshot_which_changes_no_digest() -> 
     assert pod == node_objects(alone)[1]
 
 
-def test_a_backfill_asks_the_nodes_whose_version_serves_chunks_and_the_primary_last() -> None:
+def test_chunk_sources_are_nodes_that_serve_chunks_with_the_primary_last() -> None:
     node = orders.status(Command.JOIN)
     joiner = node.nodes[0]
     joiner.history, joiner.backfill, joiner.join_target = LedgerHistory(backfill=True), Backfill(), "n1"

@@ -11,10 +11,10 @@ from unit.render import orders
 NETWORK = NetworkRef("b" * 40, "default", "0f1e2d3c-0000-0000-0000-000000000000")
 
 COMMON = {"labels": {"team": "ledgers"}, "annotations": {"mesh.example/inject": "false"}, "runtimeClassName": "kata"}
-"""What all pods of a network are to have."""
+"""Settings that apply to all pods of a network."""
 
 
-def test_a_probe_runs_the_command_of_a_node_where_a_node_may_run_and_mounts_nothing() -> None:
+def test_probe_uses_the_command_and_scheduling_of_a_node_and_mounts_nothing() -> None:
     wanted = orders.spec().model_dump(by_alias=True, exclude_none=True) | {
         "command": ["/app/bank"],
         "imagePullSecrets": [{"name": "registry"}],

@@ -1,7 +1,7 @@
-"""Who reaches which port of a network's pods, as a pod network that enforces the policy decides it.
+"""Which sources the NetworkPolicy admits to each port of a network's pods.
 
-The test cluster enforces none. So the rendered policy is evaluated here, for the rendered pods, by the rules of
-`networking.k8s.io/v1`.
+The test cluster does not enforce NetworkPolicies. These tests therefore evaluate the rendered policy against the
+rendered pods, with the rules of `networking.k8s.io/v1`.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ PORTS = {CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL, UNUSED}
 
 
 def pods_of(network: NetworkRef, **fields: Any) -> dict[Role, Pod]:
-    """One of each kind that the operator makes."""
+    """Return one pod for each role that the operator creates."""
     store = {"persistentVolumeClaim": {"claimName": "kept"}}
     spec, [node] = orders.spec(restore={"source": store}, **fields), orders.status(Command.JOIN).nodes
     wanted = CCFBackupSpec.model_validate({"network": network.name, "destination": store})
@@ -94,8 +94,10 @@ NEEDED = {
     "states, governance, snapshots, removals": ([OPERATOR], OPERATOR_INTERFACE, NODES),
     "how far a volume is read": ([OPERATOR], STAGE, (*NODES, Role.SCANNER, Role.BACKFILL, Role.COMPARER)),
 }
-"""Every connection to a pod of the network but a client's: from whom, at which port, to whom. Probes, scanners,
-comparers, restorers, copiers and verifiers connect to none."""
+"""The sources, port and targets of every connection to the network's pods, except for connections from clients.
+
+Probes, scanners, comparers, restorers, copiers and verifiers do not connect to the network's pods.
+"""
 
 
 def policy(clients: Any = None, *, peers_use_operator_interface: bool = False, members: Any = None) -> dict[str, Any]:
@@ -116,20 +118,20 @@ def open_to(made: Mapping[str, Any], source: Pod) -> set[int]:
     return set(ports)
 
 
-def test_every_kind_of_pod_and_every_port_is_tried() -> None:
+def test_cases_cover_every_pod_role_and_port() -> None:
     assert set(OWN) == set(Role)
     assert {port for name, port in vars(names).items() if name.endswith("_PORT")} == PORTS - {TUNNEL, UNUSED}
 
 
 @pytest.mark.parametrize("purpose", NEEDED)
-def test_what_is_needed_gets_through_whoever_the_clients_are(purpose: str) -> None:
+def test_required_connections_are_allowed_with_any_client_setting(purpose: str) -> None:
     sources, port, targets = NEEDED[purpose]
     for made in (policy(), policy(TELLERS), policy([])):
         assert all(port in reached(made, source, OWN[target]) for source in sources for target in targets)
 
 
 @pytest.mark.parametrize("role", Role)
-def test_pods_of_the_network_do_not_reach_what_is_the_operators(role: Role) -> None:
+def test_pods_of_the_network_cannot_reach_the_operator_ports(role: Role) -> None:
     assert open_to(policy([]), OWN[role]) == {CLIENT, NODE, JOIN, HISTORY, TUNNEL}
 
 
@@ -141,31 +143,33 @@ def test_members_are_admitted_in_addition_to_the_clients(clients: Any) -> None:
     assert open_to(made, stranger) == open_to(policy(clients, members=[]), stranger) == set()
 
 
-def test_the_operator_reaches_what_is_its_own() -> None:
+def test_operator_reaches_only_the_operator_stage_and_tunnel_ports() -> None:
     assert open_to(policy([]), OPERATOR) == {OPERATOR_INTERFACE, STAGE, TUNNEL}
 
 
 @pytest.mark.parametrize(("clients", "ports"), [(None, {CLIENT, TUNNEL}), (TELLERS, set()), ([], set())])
 @pytest.mark.parametrize("earlier_nodes", [False, True])
-def test_all_others_are_clients_or_reach_nothing(clients: Any, ports: set[int], earlier_nodes: bool) -> None:
+def test_unrelated_pods_reach_at_most_the_client_and_tunnel_ports(
+    clients: Any, ports: set[int], earlier_nodes: bool
+) -> None:
     made = policy(clients, peers_use_operator_interface=earlier_nodes)
 
     assert {who: open_to(made, source) for who, source in STRANGERS.items()} == dict.fromkeys(STRANGERS, ports)
 
 
-def test_clients_are_those_the_spec_names() -> None:
+def test_only_clients_in_the_spec_are_admitted() -> None:
     made = policy([*TELLERS, {"ipBlock": {"cidr": "192.0.2.0/24", "except": ["192.0.2.128/25"]}}])
 
     assert open_to(made, TELLER) == open_to(made, Pod("", {}, "192.0.2.1")) == {CLIENT, TUNNEL}
     assert open_to(made, Pod("", {}, "192.0.2.129")) == open_to(policy([]), TELLER) == set()
 
 
-def test_it_says_nothing_of_other_pods_nor_of_where_pods_connect_to() -> None:
+def test_policy_restricts_neither_other_pods_nor_egress() -> None:
     assert all(reached(policy([]), TELLER, target) == PORTS for target in (OPERATOR, *STRANGERS.values()))
     assert policy()["spec"]["policyTypes"] == ["Ingress"]
 
 
-def test_nodes_of_an_earlier_operator_are_asked_for_snapshots_where_they_have_them() -> None:
+def test_peers_reach_the_operator_port_while_nodes_of_an_earlier_release_need_it() -> None:
     made = policy([], peers_use_operator_interface=True)
 
     for role in (*NODES, Role.BACKFILL, Role.SCRUBBER):

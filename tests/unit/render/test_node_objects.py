@@ -1,4 +1,4 @@
-"""What a node's ConfigMap and its pod say of each other."""
+"""The digest that links a node's pod to its ConfigMap."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from unit.render.orders import PLATFORM, order_of
 
 
 def rendered(order: NodeOrder) -> str:
-    """The digest that both objects of a node bear."""
+    """Return the configuration digest, and check that the pod and the ConfigMap have the same one."""
     [one] = {made["metadata"]["annotations"][labels.CONFIG_DIGEST] for made in node_objects(order)}
     return str(one)
 
 
 @pytest.mark.parametrize("command", list(Command))
-def test_they_bear_the_same_digest_of_the_files(command: Command) -> None:
+def test_config_map_and_pod_share_a_digest_that_follows_the_configuration(command: Command) -> None:
     order = order_of(command)
     assert rendered(order) != rendered(replace(order, platform=replace(PLATFORM, cluster_domain="another.example")))
 
@@ -41,7 +41,9 @@ def test_they_bear_the_same_digest_of_the_files(command: Command) -> None:
         {"recovery": {"mode": "Manual"}},
     ],
 )
-def test_what_may_change_while_a_node_is_made_does_not_count(command: Command, change: dict[str, Any]) -> None:
+def test_digest_ignores_values_that_can_change_while_a_node_is_created(
+    command: Command, change: dict[str, Any]
+) -> None:
     before = order_of(command)
     assert rendered(before) == rendered(order_of(command, **change))
     later = replace(before, configuration=("n9",), recovery_count=9, history_token="another", inputs=SpecReferences())

@@ -1,4 +1,4 @@
-"""What must be known before a node is rendered: a guess would start the wrong process."""
+"""The inputs that are required to render a node. Guessing a missing one would start the wrong process."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ def refused(wanted: NetworkStatus, inputs: SpecReferences = INPUTS, node: str = 
     return str(caught.value)
 
 
-def test_a_node_that_is_not_on_record(wording) -> None:
+def test_node_without_a_record_is_not_rendered(wording) -> None:
     assert refused(status(Command.START), node="bank-0a1b2-9") == wording
 
 
-def test_a_candidate_of_no_attempt(wording) -> None:
+def test_candidate_without_an_attempt_is_not_rendered(wording) -> None:
     orphan = status(Command.RECOVER)
     orphan.attempt = None
     assert refused(orphan) == wording
 
 
-def test_a_candidate_without_lineage(wording) -> None:
+def test_candidate_without_a_lineage_is_not_rendered(wording) -> None:
     empty = status(Command.RECOVER)
     assert empty.attempt is not None
     empty.attempt.candidates[0].lineage = []
@@ -38,25 +38,25 @@ def test_a_candidate_without_lineage(wording) -> None:
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.RECOVER])
-def test_no_service_certificate(command: Command, wording) -> None:
+def test_node_without_a_service_certificate_is_not_rendered(command: Command, wording) -> None:
     bare = status(command)
     bare.nodes[0].service_certificate = None
     assert refused(bare) == wording
 
 
-def test_no_one_to_join(wording) -> None:
+def test_joiner_without_a_join_address_is_not_rendered(wording) -> None:
     lonely = status(Command.JOIN)
     lonely.nodes[0].join_address = None
     assert refused(lonely) == wording
 
 
-def test_a_first_node_without_what_the_spec_refers_to(wording) -> None:
+def test_first_node_with_missing_inputs_is_not_rendered(wording) -> None:
     missing = SpecReferences(problems=("ConfigMap constitution does not exist",))
     assert missing.problems[0] in refused(status(Command.START), missing)
     assert refused(status(Command.START), SpecReferences()) == wording
 
 
-def test_a_candidate_is_told_the_recovery_count_and_configuration_of_what_it_recovers() -> None:
+def test_candidate_gets_the_recovery_count_and_configuration_from_its_attempt() -> None:
     wanted = status(Command.RECOVER)
     wanted.service.recovery_count = 7
     ordered = order(PLATFORM, NETWORK, spec(), wanted, INPUTS, NODE)
@@ -72,13 +72,15 @@ def test_a_candidate_is_told_the_recovery_count_and_configuration_of_what_it_rec
         ({"ledger": {"maxTransactionSize": "1MB"}}, "spec.ccfVersion"),
     ],
 )
-def test_what_the_version_of_the_image_cannot_be_told(fields: dict[str, Any], fact: str, wording) -> None:
+def test_node_with_an_unsupported_version_or_setting_is_not_rendered(
+    fields: dict[str, Any], fact: str, wording
+) -> None:
     with pytest.raises(NotRenderable, match=fact) as refused:
         order_of(Command.START, **fields)
     assert str(refused.value) == wording
 
 
-def test_peers_count_as_what_they_say_or_as_the_image_they_share() -> None:
+def test_peer_version_comes_from_its_report_a_shared_image_or_the_default() -> None:
     wanted = status(Command.JOIN)
     own = wanted.nodes[0]
     own.image, own.entrypoint = "registry.example/app:7", ["/bin/app"]
@@ -100,7 +102,7 @@ def test_peers_count_as_what_they_say_or_as_the_image_they_share() -> None:
     assert {str(version) for version in ordered.peer_versions} == {"7.0.22", "6.0.28", "7.0.0-dev5"}
 
 
-def test_a_node_is_made_for_the_version_that_its_image_was_known_to_hold() -> None:
+def test_node_is_rendered_for_its_recorded_image_version() -> None:
     wanted = status(Command.JOIN)
     wanted.nodes[0].image_version = "7.0.13"
     ordered = order(PLATFORM, NETWORK, spec(ledger={"maxTransactionSize": "1MB"}), wanted, INPUTS, NODE)

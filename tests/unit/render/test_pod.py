@@ -1,4 +1,4 @@
-"""The pod of a node: what it must never be able to do, and what must never be done to it."""
+"""The security, lifecycle and scheduling settings of a node's pod."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def mounts(container: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_it_passes_pod_security_restricted(command: Command) -> None:
+def test_pod_meets_the_restricted_pod_security_standard(command: Command) -> None:
     manifest = rendered(command)
 
     assert manifest["spec"]["securityContext"]["runAsNonRoot"] is True
@@ -59,7 +59,7 @@ def test_old_generations_cannot_be_written_by_ccf(command: Command) -> None:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_directories_are_made_by_stage_and_the_claim_is_named_once(command: Command) -> None:
+def test_stage_mounts_the_entire_volume_and_the_pvc_is_listed_once(command: Command) -> None:
     manifest = rendered(command)
 
     stage = mounts(manifest["spec"]["initContainers"][0])["/volume"]
@@ -70,7 +70,7 @@ def test_directories_are_made_by_stage_and_the_claim_is_named_once(command: Comm
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_a_partition_of_the_api_does_not_kill_it(command: Command) -> None:
+def test_pod_tolerates_an_unready_or_unreachable_host_indefinitely(command: Command) -> None:
     tolerations = rendered(command)["spec"]["tolerations"]
 
     for taint in ("node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"):
@@ -78,7 +78,7 @@ def test_a_partition_of_the_api_does_not_kill_it(command: Command) -> None:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_it_is_one_process_and_its_end_cannot_be_hidden(command: Command) -> None:
+def test_pod_never_restarts_and_has_a_finalizer(command: Command) -> None:
     manifest = rendered(command)
 
     assert manifest["spec"]["restartPolicy"] == "Never"
@@ -87,14 +87,14 @@ def test_it_is_one_process_and_its_end_cannot_be_hidden(command: Command) -> Non
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_nodes_find_it_by_name(command: Command) -> None:
+def test_pod_has_a_dns_name_in_the_headless_service(command: Command) -> None:
     manifest = rendered(command)
 
     assert manifest["spec"]["hostname"] == NODE
     assert manifest["spec"]["subdomain"] == "bank-nodes"
 
 
-def test_ccf_never_gets_a_token_nor_the_environment_of_other_services() -> None:
+def test_pod_gets_no_service_account_token_or_service_links() -> None:
     manifest = rendered(Command.START, pods={"serviceAccountName": "special"})
 
     assert manifest["spec"]["serviceAccountName"] == "special"
@@ -103,7 +103,7 @@ def test_ccf_never_gets_a_token_nor_the_environment_of_other_services() -> None:
     assert all("env" not in container and "envFrom" not in container for container in containers(manifest))
 
 
-def test_nodes_keep_apart_and_candidates_follow_their_volumes() -> None:
+def test_anti_affinity_is_required_for_nodes_by_default_and_preferred_for_candidates() -> None:
     node = rendered(Command.JOIN)["spec"]["affinity"][ANTI_AFFINITY]
     relaxed = rendered(Command.JOIN, pods={"hostSpread": "Preferred"})["spec"]["affinity"][ANTI_AFFINITY]
     candidate = rendered(Command.RECOVER)["spec"]["affinity"][ANTI_AFFINITY]
@@ -113,8 +113,8 @@ def test_nodes_keep_apart_and_candidates_follow_their_volumes() -> None:
     assert set(candidate) == {PREFERRED}
 
 
-def test_no_node_keeps_a_candidate_away() -> None:
-    """Required anti-affinity works both ways: what a running pod keeps away from cannot be placed beside it."""
+def test_anti_affinity_of_nodes_does_not_select_candidates() -> None:
+    """Required anti-affinity is symmetric: a pod that matches a running pod's term cannot be scheduled on its host."""
     [term] = rendered(Command.START)["spec"]["affinity"][ANTI_AFFINITY][REQUIRED]
     candidate = rendered(Command.RECOVER)["metadata"]["labels"]
 
@@ -124,7 +124,7 @@ def test_no_node_keeps_a_candidate_away() -> None:
     assert rendered(Command.JOIN)["metadata"]["labels"][expression["key"]] in expression["values"]
 
 
-def test_zones_are_preferred_unless_required() -> None:
+def test_zone_spread_is_required_only_on_request_and_never_for_candidates() -> None:
     def rule(command: Command, **changes: Any) -> str:
         [constraint] = rendered(command, **changes)["spec"]["topologySpreadConstraints"]
         return str(constraint["whenUnsatisfiable"])
@@ -134,14 +134,14 @@ def test_zones_are_preferred_unless_required() -> None:
     assert rule(Command.RECOVER, pods={"zoneSpread": "Required"}) == "ScheduleAnyway"
 
 
-def test_it_is_never_best_effort() -> None:
+def test_every_container_requests_cpu_and_memory() -> None:
     for pods in ({}, {"resources": {"limits": {"memory": "1Gi"}}}):
         for container in containers(rendered(Command.START, pods=pods)):
             assert container["resources"]["requests"]["cpu"] not in (0, "0")
             assert container["resources"]["requests"]["memory"] not in (0, "0")
 
 
-def test_all_that_the_user_asks_for_is_there() -> None:
+def test_pod_has_the_settings_from_the_spec() -> None:
     manifest = rendered(
         Command.START,
         command=["/app/ccf", "--worker"],
@@ -178,7 +178,7 @@ MORE = {
 
 
 @pytest.mark.parametrize("command", Command)
-def test_what_meshes_runtimes_and_policies_need_is_added_and_takes_nothing_away(command: Command) -> None:
+def test_custom_pod_settings_are_added_without_overriding_those_of_the_operator(command: Command) -> None:
     plain, made = rendered(command), rendered(command, pods=MORE)
     assert made["metadata"]["labels"] == {"example.com/team": "ledgers", **plain["metadata"]["labels"]}
     assert made["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"] == "true"
@@ -219,7 +219,7 @@ def test_profiles_are_added_to_the_security_context_and_nothing_else_is() -> Non
     ],
     ids=["by default", "over racks", "over zones, otherwise", "a candidate goes where its volume is"],
 )
-def test_how_nodes_are_spread(
+def test_custom_spread_constraints_are_merged_with_the_zone_constraint(
     command: Command, given: list[dict[str, Any]], expected: list[tuple[str, int, str]]
 ) -> None:
     spread = rendered(command, pods={"topologySpreadConstraints": given})["spec"]["topologySpreadConstraints"]
@@ -227,7 +227,7 @@ def test_how_nodes_are_spread(
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_all_but_candidates_hand_over_where_the_spec_says_so(command: Command) -> None:
+def test_ignore_first_sigterm_adds_a_lifecycle_hook_except_for_candidates(command: Command) -> None:
     order = replace(order_of(command, ignoreFirstSigterm=True), ccf_version=CCFVersion.parse("7.0.22"))
     [container] = pod(order)["spec"]["containers"]
 

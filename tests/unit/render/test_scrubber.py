@@ -12,7 +12,7 @@ from unit.render import orders
 
 
 @pytest.mark.parametrize(("command", "goes_on"), [(Command.RECOVER, (0, 2)), (Command.JOIN, ())])
-def test_a_scrubber_changes_only_what_it_is_for_and_relabels_no_file_of_the_node(
+def test_scrubber_has_minimal_writable_mounts_and_relabels_no_ledger_file(
     command: Command, goes_on: tuple[int, ...]
 ) -> None:
     node = NodeRecord(
@@ -36,13 +36,13 @@ def test_a_scrubber_changes_only_what_it_is_for_and_relabels_no_file_of_the_node
     [container] = made["spec"]["containers"]
     mounts = [(mount.get("subPath"), mount.get("readOnly", False)) for mount in container["volumeMounts"]]
     snapshots = [(f"gen-{number}/snapshots", False) for number in (*goes_on, 3)]
-    # A machine with SELinux relabels what the first mount of a volume shows.
+    # A Kubernetes node with SELinux relabels the files under the first mount of a volume.
     assert mounts == [("verified", False), *snapshots, ("gen-1", False), (None, True)]
     assert container["args"][-5:] == ["--whole", "--remove", "1", "--snapshots-from", "bank-0:8444"]
     assert "m7" in json.dumps(made["spec"]["affinity"])
 
 
-def test_of_a_generation_that_is_pruned_only_the_snapshots_can_be_changed() -> None:
+def test_only_the_snapshots_of_a_pruned_generation_are_writable() -> None:
     node = NodeRecord(name="bank-0a1b2-1", volume="claim", generation=3, command=Command.JOIN, planned_at=orders.NOW)
     made = scrubber_pod(orders.spec(), orders.NETWORK, "operator:1", node, True, (), prune=(1,), at_least=TxID(2, 9))
     [container] = made["spec"]["containers"]
@@ -51,7 +51,7 @@ def test_of_a_generation_that_is_pruned_only_the_snapshots_can_be_changed() -> N
     assert container["args"][-4:] == ["--prune", "1", "--at-least", "2.9"]
 
 
-def test_the_scrubber_of_a_spare_volume_follows_no_node_and_can_remove_nothing() -> None:
+def test_scrubber_of_a_spare_volume_has_no_affinity_and_can_remove_nothing() -> None:
     made = spare_scrubber_pod(orders.spec(), orders.NETWORK, "operator:1", "claim", 3)
     [container] = made["spec"]["containers"]
     assert [mount["subPath"] for mount in container["volumeMounts"] if not mount.get("readOnly")] == ["verified"]

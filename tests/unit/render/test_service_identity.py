@@ -1,4 +1,4 @@
-"""What clients are told of the service."""
+"""The ConfigMap that publishes the service identity to clients."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from members import generate_operator_member
 from unit.render.orders import NETWORK
 
 
-def test_before_the_first_recovery() -> None:
+def test_bundle_has_one_certificate_before_the_first_recovery() -> None:
     data = identity_config_map(NETWORK, ServiceStatus(certificate="new\n", public_key="ff", create_tx_id="2.1"))["data"]
 
     assert data == {
@@ -33,7 +33,7 @@ def test_clients_can_trust_both_services_through_a_recovery() -> None:
     assert data["previous_service_cert.pem"] == "old\n"
 
 
-def test_after_the_overlap_only_the_current_service_is_to_be_trusted() -> None:
+def test_bundle_has_only_the_current_certificate_after_the_overlap() -> None:
     service = ServiceStatus(certificate="new", previous_certificate="old", recovery_count=1, overlap_ended=True)
     data = identity_config_map(NETWORK, service)["data"]
 
@@ -41,7 +41,7 @@ def test_after_the_overlap_only_the_current_service_is_to_be_trusted() -> None:
     assert data["previous_service_cert.pem"] == "old\n", "receipts of that time are still verified with it"
 
 
-def test_an_annotation_says_when_the_certificate_runs_out_if_that_can_be_read() -> None:
+def test_expiry_is_annotated_if_the_certificate_parses() -> None:
     def annotations(certificate: str) -> dict[str, str]:
         return dict(identity_config_map(NETWORK, ServiceStatus(certificate=certificate))["metadata"]["annotations"])
 
@@ -51,7 +51,7 @@ def test_an_annotation_says_when_the_certificate_runs_out_if_that_can_be_read() 
     assert "ccf.dev/not-after" not in annotations("unreadable")
 
 
-def test_nothing_is_published_of_a_service_that_is_not_known(wording) -> None:
+def test_identity_without_a_service_certificate_is_rejected(wording) -> None:
     with pytest.raises(ValueError) as refused:  # noqa: PT011
         identity_config_map(NETWORK, ServiceStatus())
     assert str(refused.value) == wording

@@ -1,4 +1,4 @@
-"""The Services: who is behind each."""
+"""Which pods each Service selects."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def selects(service: dict[str, object], pod_labels: dict[str, str]) -> bool:
     return all(pod_labels.get(key) == value for key, value in selector.items())
 
 
-def test_clients_reach_only_nodes_that_are_fit_for_traffic() -> None:
+def test_client_service_selects_only_pods_with_the_traffic_label() -> None:
     fresh = pod(order_of(Command.JOIN))["metadata"]["labels"]
 
     assert not selects(client_service(NETWORK), fresh)
@@ -56,7 +56,7 @@ def test_the_settings_of_the_services_affect_no_node() -> None:
         assert digest(exposed) == digest(given.spec())
 
 
-def test_nodes_are_found_before_they_are_ready_whatever_they_are() -> None:
+def test_headless_service_selects_all_nodes_even_if_they_are_not_ready() -> None:
     service = nodes_service(NETWORK)
 
     assert service["spec"]["publishNotReadyAddresses"] is True
@@ -67,7 +67,7 @@ def test_nodes_are_found_before_they_are_ready_whatever_they_are() -> None:
         assert manifest["spec"]["subdomain"] == service["metadata"]["name"]
 
 
-def test_ports_lead_to_ports_that_the_pod_has() -> None:
+def test_service_ports_match_the_container_ports() -> None:
     ports = {p["name"]: p["containerPort"] for p in pod(order_of(Command.JOIN))["spec"]["containers"][0]["ports"]}
 
     for service in (client_service(NETWORK), governance_service(NETWORK), nodes_service(NETWORK)):

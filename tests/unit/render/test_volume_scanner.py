@@ -9,7 +9,7 @@ from unit.render import orders
 NETWORK = NetworkRef("b" * 40, "default", "0f1e2d3c-0000-0000-0000-000000000000")
 
 
-def test_a_scanner_can_change_nothing_and_is_no_node() -> None:
+def test_scanner_is_read_only_and_is_not_a_node_pod() -> None:
     made = scanner_pod(orders.spec(), NETWORK, "operator:1", "some-claim", "claim-uid")
     [container] = made["spec"]["containers"]
     [mount] = container["volumeMounts"]
@@ -22,7 +22,7 @@ def test_a_scanner_can_change_nothing_and_is_no_node() -> None:
     assert len(made["metadata"]["name"]) <= 63
 
 
-def test_claims_that_differ_have_scanners_that_differ() -> None:
+def test_scanner_name_depends_on_the_pvc_uid() -> None:
     spec: CCFNetworkSpec = orders.spec()
     one, other = (
         scanner_pod(spec, NETWORK, "i", "claim", uid)["metadata"]["name"] for uid in ("a" * 36, "a" * 35 + "b")

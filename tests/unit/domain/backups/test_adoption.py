@@ -161,7 +161,9 @@ def test_an_adopted_volume_snapshot_is_verified_until_it_is_deleted() -> None:
         pytest.param(SCHEDULED, replace(STORED, network_uid="network uid"), ("True", "Adopted"), id="scheduled twice"),
     ],
 )
-def test_a_new_backup_whose_name_is_in_use(spec: CCFBackupSpec, stored: ExistingBackup, result: Any, wording) -> None:
+def test_new_backup_with_a_used_name_is_adopted_only_if_scheduled_for_the_same_network(
+    spec: CCFBackupSpec, stored: ExistingBackup, result: Any, wording
+) -> None:
     fields: dict[str, Any] = {"spec": spec, "origin": Origin.UNKNOWN}
     copying = step(**fields)
     assert isinstance(copying.create, StartCopier)
@@ -180,7 +182,9 @@ def test_a_new_backup_whose_name_is_in_use(spec: CCFBackupSpec, stored: Existing
         (NIGHTLY, "of another network", "serving", ("False", "Failed")),
     ],
 )
-def test_a_new_backup_whose_volume_snapshot_exists(schedule: Any, volume: str, cluster: str, result: Any) -> None:
+def test_new_backup_adopts_or_rejects_an_existing_volume_snapshot_and_creates_none(
+    schedule: Any, volume: str, cluster: str, result: Any
+) -> None:
     spec, snapshot = TO_SNAPSHOT.model_copy(update={"schedule": schedule}), replace(SNAPSHOT, volume=volume)
     plan = step(spec=spec, volume_snapshot=snapshot, origin=Origin.UNKNOWN, **NETWORKS[cluster])
     assert (condition(plan), plan.create) == (result, None)

@@ -1,4 +1,4 @@
-"""When a ledger is copied, beside which node, and what becomes of the backup."""
+"""When a ledger is copied, from which node, and how the result is recorded."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from unit.domain.given import START, at, spec
 
 
 @pytest.mark.parametrize(("primary", "beside"), [("n0", "n1"), ("n1", "n0")])
-def test_the_primary_is_left_in_peace(primary: str, beside: str) -> None:
+def test_copy_prefers_a_node_that_is_not_the_primary(primary: str, beside: str) -> None:
     plan = decide(network=network(primary))
     assert isinstance(plan.create, StartCopier)
     assert plan.create.node.name == plan.status.node == beside
 
 
-def test_the_primary_has_to_do_if_no_other_is_whole() -> None:
+def test_copy_uses_the_primary_if_all_other_ledgers_are_damaged() -> None:
     status = network("n0")
     for damaged in status.volumes[1:]:
         damaged.check = LedgerCheck(at=START, generation=0, damage="rot")
@@ -45,7 +45,7 @@ def test_a_copy_waits_for_the_chunk_in_which_a_recovered_service_begins(
     assert recovery_seqno(network(service=ServiceStatus(recovery_count=recoveries, create_tx_id=created))) == awaited
 
 
-def test_a_recovery_comes_first_and_costs_the_backup_no_attempt() -> None:
+def test_recovery_interrupts_a_copy_without_counting_as_a_failure() -> None:
     plan = decide(CCFBackupStatus(attempts=1, node="n1"), backup_pod(), network=network(phase=Phase.RECOVERING))
     assert [one.name for one in plan.delete] == ["backup-1"]
     assert condition(plan) == ("False", "Waiting")
@@ -54,7 +54,7 @@ def test_a_recovery_comes_first_and_costs_the_backup_no_attempt() -> None:
     assert (again.status.attempts, again.status.failures) == (2, 0)
 
 
-def test_what_the_pod_says_is_in_the_status() -> None:
+def test_copier_report_is_recorded_in_the_status() -> None:
     said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
     plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said)))
     assert condition(plan) == ("True", "Copied")
@@ -71,14 +71,14 @@ def test_a_retention_failure_is_recorded_apart_from_other_warnings(failed):
     assert plan.status.retention_problem == ("Access denied." if failed else None)
 
 
-def test_a_copy_that_does_not_read_is_there_and_damaged() -> None:
+def test_copy_that_fails_verification_is_complete_but_damaged() -> None:
     said = BackupReport(TxID(2, 90), verified=False, problem="ledger_1-42.committed is gone")
     plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said), code=1))
     assert condition(plan) == ("True", "Copied")
     assert condition(plan, BackupCondition.VERIFIED) == ("False", "Damaged")
 
 
-def test_it_is_tried_again_with_growing_pauses_and_given_up_in_the_end() -> None:
+def test_failed_copy_is_retried_with_backoff_up_to_the_failure_limit() -> None:
     status, now, pauses = CCFBackupStatus(), 0.0, []
     while True:
         begun = decide(status, now=now)
@@ -96,7 +96,7 @@ def test_it_is_tried_again_with_growing_pauses_and_given_up_in_the_end() -> None
     assert decide(status, now=now + 10**6) == BackupPlan(status)
 
 
-def test_the_kind_of_a_failure_is_the_reason_until_the_backup_is_given_up() -> None:
+def test_failure_kind_is_the_condition_reason_until_retries_are_exhausted() -> None:
     full = backup_pod(dump_report(BackupReport(problem="no room", failure=Failure.STORE_FULL)), code=1)
     plan = decide(CCFBackupStatus(attempts=1), full)
     assert condition(plan) == ("False", "StoreFull")
@@ -106,8 +106,8 @@ def test_the_kind_of_a_failure_is_the_reason_until_the_backup_is_given_up() -> N
     assert all(data in given_up.status.conditions[0].message for data in ("StoreFull", "no room"))
 
 
-def test_what_has_failed_beside_one_node_is_tried_beside_another() -> None:
-    """Its volume may be damaged, and nobody knew."""
+def test_failed_copy_is_retried_on_another_node() -> None:
+    """The first node's volume may have undetected damage."""
     failed = decide(decide().status, backup_pod(dump_report(BackupReport(problem="damaged")), code=1)).status
     assert failed.node == "n1"
     assert decide(failed, now=60).status.node == "n2"
@@ -115,7 +115,7 @@ def test_what_has_failed_beside_one_node_is_tried_beside_another() -> None:
     assert decide(failed, now=60, network=two).status.node == "n0"
 
 
-def test_a_pod_that_is_refused_counts_as_one_that_has_failed() -> None:
+def test_rejected_copier_pod_is_reported_and_retried_after_a_delay() -> None:
     begun = decide()
     status = record_refusal(begun.status, "exceeded quota", at(0))
     assert "exceeded quota" in status.conditions[0].message
@@ -123,7 +123,7 @@ def test_a_pod_that_is_refused_counts_as_one_that_has_failed() -> None:
     assert decide(status, now=30).create is not None
 
 
-def test_events_tell_of_what_ended_and_of_each_failure() -> None:
+def test_events_are_emitted_for_completion_and_for_each_failure() -> None:
     said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
     copying = CCFBackupStatus(attempts=1)
     done = decide(copying, backup_pod(dump_report(said))).status
@@ -144,14 +144,14 @@ def test_a_pod_that_does_not_start_is_replaced() -> None:
     assert "secret not found" in complete.message
 
 
-def test_what_cannot_be_copied_says_why() -> None:
+def test_missing_network_or_exclusive_volume_is_reported_as_the_reason() -> None:
     assert condition(decide(network=None)) == ("False", "NoNetwork")
     exclusive = spec(storage={"accessMode": "ReadWriteOncePod"})
     assert condition(decide(network_spec=exclusive)) == ("False", "VolumesNotShared")
     assert is_finished(decide(network_spec=exclusive).status), "it would keep its schedule waiting for ever"
 
 
-def test_a_pod_that_has_found_damage_stays_until_the_network_knows_of_it(wording) -> None:
+def test_copier_that_found_damage_is_kept_until_the_network_records_it_or_time_runs_out(wording) -> None:
     found = backup_pod(dump_report(BackupReport(problem="damaged", damage="ledger_1-9")), code=1, claim="v-n1")
     begun, told = decide().status, network()
     told.volumes[1].check = LedgerCheck(at=START, generation=0, damage="ledger_1-9")
@@ -165,7 +165,9 @@ def test_a_pod_that_has_found_damage_stays_until_the_network_knows_of_it(wording
 @pytest.mark.parametrize(
     ("evidence", "failures"), [(TerminationEvidence.OUT_OF_SERVICE, 1), (TerminationEvidence.CONTAINER_TERMINATED, 0)]
 )
-def test_a_copy_outlives_its_node_and_not_its_machine(evidence: TerminationEvidence, failures: int) -> None:
+def test_copy_survives_the_termination_of_its_node_but_fails_with_its_host(
+    evidence: TerminationEvidence, failures: int
+) -> None:
     status = network()
     status.nodes[1].ended = Ended(evidence=evidence, at=START)
     plan = decide(CCFBackupStatus(attempts=1, node="n1"), backup_pod(), network=status)

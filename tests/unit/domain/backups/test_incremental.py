@@ -31,7 +31,7 @@ def other(at, tx_id="2.20", spec=None, **fields):
         pytest.param(other(1, verdict="Damaged", completed=hour(10.1)), None, id="damage found since it was due"),
     ],
 )
-def test_the_base_of_an_incremental_backup(another, base):
+def test_incremental_base_is_the_furthest_trusted_backup_of_the_same_service(another, base):
     first = backup(10, "2.10", completed=hour(10.5), manifest_digest="first", service_key="current")
     assert trusted_manifest(WANTED, [first, another], "current") == base
 

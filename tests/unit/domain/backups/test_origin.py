@@ -1,4 +1,4 @@
-"""Tests how the operator tells a recreated CCFBackup from a new one."""
+"""Tests how the operator distinguishes a recreated CCFBackup from a new one."""
 
 from __future__ import annotations
 
@@ -31,7 +31,9 @@ EXPORT = {APPLIED: json.dumps({"status": {"attempts": 1}})}
         pytest.param({}, {APPLIED: "["}, Origin.UNKNOWN, id="invalid annotation"),
     ],
 )
-def test_a_manual_backup(labels: dict[str, str], annotations: dict[str, str], origin: Origin) -> None:
+def test_origin_of_a_manual_backup_is_derived_from_labels_and_annotations(
+    labels: dict[str, str], annotations: dict[str, str], origin: Origin
+) -> None:
     assert origin_of("first", WANTED, DUE, labels, annotations) is origin
 
 
@@ -45,7 +47,9 @@ def test_a_manual_backup(labels: dict[str, str], annotations: dict[str, str], or
         pytest.param(1, {}, Origin.UNKNOWN, id="previous release, just before an upgrade"),
     ],
 )
-def test_a_scheduled_backup(seconds: int, annotations: dict[str, str], origin: Origin) -> None:
+def test_origin_of_a_scheduled_backup_is_derived_from_its_annotation_and_creation_time(
+    seconds: int, annotations: dict[str, str], origin: Origin
+) -> None:
     assert origin_of(NIGHTLY, SCHEDULED, DUE + timedelta(seconds=seconds), {}, annotations) is origin
 
 

@@ -63,7 +63,7 @@ def test_a_failure_has_a_cause_a_backup_and_a_time(backups, reason, which, at):
         pytest.param([backup(10, verdict="Damaged"), backup(11, removed=[name_at(10)])], id="damaged one has expired"),
     ],
 )
-def test_no_failure(backups):
+def test_schedule_without_a_current_problem_is_not_failing(backups):
     assert state(decide_schedule(view(*backups)), "Failing") == ("False", "NoFailure")
     assert measured(view(*backups))[FAILING] == 0
 
@@ -75,7 +75,7 @@ def test_the_last_failure_remains_after_a_success():
     assert plan.status.last_failure == before.last_failure is not None
 
 
-def test_a_problem_that_returns_gets_a_new_time():
+def test_recurring_problem_gets_a_new_timestamp():
     status = None
     for now, exists in ((12, False), (12.2, True), (12.4, False), (12.6, False)):
         status = decide_schedule(view(now=hour(now), status=status, network_exists=exists)).status

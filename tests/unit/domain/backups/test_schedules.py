@@ -125,7 +125,7 @@ def deleted(backups, **spec):
         ("Whole Whole NotRead NotRead NotRead", "aaaaa", "None", [0, 2]),
     ],
 )
-def test_which_volume_snapshots_expire_if_two_are_kept(verdicts, networks, verify, expected):
+def test_retention_keeps_two_volume_snapshots_and_protects_verified_ones(verdicts, networks, verify, expected):
     rows = enumerate(zip(verdicts.split(), networks, strict=True))
     backups = [snapshot(at, verdict=verdict, network=network, verify=verify) for at, (verdict, network) in rows]
     assert deleted(backups, verify=verify) == expected

@@ -42,7 +42,7 @@ def at(text):
         ("@every 90s", "03-01 10:10", "03-01 10:11:30", "03-01 10:11:30", "03-01 10:13"),
     ],
 )
-def test_due_times(schedule, since, now, due, following):
+def test_last_and_next_due_times_follow_the_schedule(schedule, since, now, due, following):
     assert re.fullmatch(CRON_PATTERN, schedule)
     timetable = parse_timetable(schedule, None, at(now))
     assert timetable.last_due(at(since), at(now)) == at(due)

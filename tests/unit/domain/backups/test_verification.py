@@ -40,7 +40,9 @@ def read_back(status: CCFBackupStatus, report: BackupReport, now: float = WEEK, 
         ({"verify": "None"}, "now", 1, True),
     ],
 )
-def test_when_a_backup_is_read_again(options: dict[str, str], asked: str | None, after: int, is_read: bool) -> None:
+def test_backup_is_verified_again_on_request_or_after_the_interval(
+    options: dict[str, str], asked: str | None, after: int, is_read: bool
+) -> None:
     wanted = CCFBackupSpec.model_validate(WANTED.model_dump() | options)
     assert (decide(made(), now=after, spec=wanted, verify_request=asked).create is not None) is is_read
 
@@ -56,7 +58,9 @@ def test_when_a_backup_is_read_again(options: dict[str, str], asked: str | None,
     ],
     ids=["whole", "a chunk is gone", "cut short", "exchanged", "edited"],
 )
-def test_what_is_read_must_be_what_was_copied(report: BackupReport, verdict: tuple[str, str]) -> None:
+def test_backup_is_damaged_unless_verification_matches_the_original_copy(
+    report: BackupReport, verdict: tuple[str, str]
+) -> None:
     plan = read_back(made(), report)
     assert condition(plan, BackupCondition.VERIFIED) == verdict
     assert (plan.status.tx_id, plan.status.service_key, plan.status.verified_at) == (TxID(2, 90), "key", at(WEEK))
@@ -64,7 +68,7 @@ def test_what_is_read_must_be_what_was_copied(report: BackupReport, verdict: tup
     assert decide(plan.status, *plan.delete, now=2 * WEEK - 1) == plan, "an operator that ended before the pod went"
 
 
-def test_a_store_that_is_away_damages_no_backup_and_is_asked_again_later() -> None:
+def test_unreachable_storage_is_retried_and_does_not_mark_the_backup_as_damaged() -> None:
     plan = read_back(made(), BackupReport(problem="timed out", failure=Failure.STORE_UNREACHABLE))
     assert (condition(plan, BackupCondition.VERIFIED), plan.status.verified_at) == (("True", "Whole"), at(0))
     [event] = backup_events(made(), plan.status)
@@ -74,7 +78,7 @@ def test_a_store_that_is_away_damages_no_backup_and_is_asked_again_later() -> No
     assert read_back(plan.status, WHOLE, now=WEEK + 30).status.verification.problem is None
 
 
-def test_each_request_is_answered_once_by_a_reading_that_began_after_it() -> None:
+def test_each_request_triggers_one_verification_that_starts_after_it() -> None:
     begun = decide(made(), verify_request="first")
     assert isinstance(begun.create, StartVerifier)
     assert decide(begun.status, verify_request="first") == begun, "an operator that ended before the pod was made"
@@ -83,7 +87,7 @@ def test_each_request_is_answered_once_by_a_reading_that_began_after_it() -> Non
     assert decide(again.status, now=2, verify_request="second").create is None
 
 
-def test_why_no_pod_can_read_it_is_told_and_it_stays_complete(wording) -> None:
+def test_verifier_that_cannot_start_is_reported_and_the_backup_stays_complete(wording) -> None:
     refused = record_refusal(decide(made(), now=WEEK).status, "exceeded quota", at(WEEK))
     alone = decide(made(), now=WEEK, network=None).status
     for status, why in ((refused, "exceeded quota"), (alone, "bank")):
@@ -93,6 +97,6 @@ def test_why_no_pod_can_read_it_is_told_and_it_stays_complete(wording) -> None:
 
 
 @pytest.mark.parametrize("busy", [{"another_is_being_verified": True}, {"network": network(phase=Phase.RECOVERING)}])
-def test_a_reading_that_nobody_has_asked_for_gives_way(busy: dict[str, Any]) -> None:
+def test_only_periodic_verification_waits_for_a_recovery_or_another_verification(busy: dict[str, Any]) -> None:
     assert decide(made(), now=WEEK, **busy).create is None
     assert decide(made(), now=WEEK, verify_request="now", **busy).create is not None

@@ -1,4 +1,4 @@
-"""Tests what the operator tells a copier about the verifications of a schedule's earlier backups."""
+"""Tests the verification results of a schedule's earlier backups that the operator passes to a copier."""
 
 from __future__ import annotations
 

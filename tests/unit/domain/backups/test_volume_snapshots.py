@@ -23,13 +23,13 @@ def plan_with(snapshot: VolumeSnapshotView, now: float = 0) -> BackupPlan:
     return decide(decide(spec=TO_SNAPSHOT).status, spec=TO_SNAPSHOT, volume_snapshot=snapshot, now=now)
 
 
-def test_it_is_taken_of_a_backup_node_whose_volume_no_second_pod_could_mount() -> None:
+def test_snapshot_uses_a_non_primary_volume_even_with_read_write_once_pod() -> None:
     plan = decide(spec=TO_SNAPSHOT, network_spec=spec(storage={"accessMode": "ReadWriteOncePod"}))
     assert plan.create == TakeSnapshot("v-n1")
     assert decide(plan.status, spec=TO_SNAPSHOT, network=network("n1")) == plan, "of the volume that is on record"
 
 
-def test_a_recovery_comes_first() -> None:
+def test_snapshot_waits_during_a_recovery() -> None:
     plan = decide(decide(spec=TO_SNAPSHOT).status, spec=TO_SNAPSHOT, network=network(phase=Phase.RECOVERING))
     assert (plan.create, condition(plan)) == (None, ("False", "Waiting"))
 
@@ -47,22 +47,24 @@ def test_a_recovery_comes_first() -> None:
         (replace(READY, backup_uid="of an earlier backup"), 0, "Failed"),
     ],
 )
-def test_what_becomes_of_it(snapshot: VolumeSnapshotView, after: int, reason: str) -> None:
+def test_backup_reason_follows_the_state_and_age_of_the_snapshot(
+    snapshot: VolumeSnapshotView, after: int, reason: str
+) -> None:
     assert condition(plan_with(snapshot, after))[1] == reason
 
 
-def test_its_deadline_does_not_run_while_no_operator_has_created_it() -> None:
+def test_deadline_starts_only_when_the_snapshot_is_created() -> None:
     late = decide(decide(spec=TO_SNAPSHOT).status, spec=TO_SNAPSHOT, now=3600)
     assert condition(decide(late.status, spec=TO_SNAPSHOT, volume_snapshot=ASKED, now=3602))[1] == "Copying"
 
 
-def test_one_that_is_refused_is_tried_again_after_a_pause() -> None:
+def test_rejected_snapshot_is_retried_on_another_volume_after_a_delay() -> None:
     status = record_refusal(decide(spec=TO_SNAPSHOT).status, "no such kind", at(0))
     assert decide(status, spec=TO_SNAPSHOT, now=29).create is None
     assert decide(status, spec=TO_SNAPSHOT, now=30).create == TakeSnapshot("v-n2")
 
 
-def test_how_far_it_reaches_is_known_once_it_is_read() -> None:
+def test_verification_records_the_txid_and_detects_a_deleted_snapshot() -> None:
     begun = decide(plan_with(READY).status, spec=TO_SNAPSHOT, volume_snapshot=READY)
     assert condition(begun, BackupCondition.VERIFIED) == ("Unknown", "NotRead")
     assert isinstance(begun.create, StartVerifier)

@@ -25,7 +25,7 @@ OURS = {"networks": [UID], "volumes": ["v-a"], "generations": [1, 0]}
 
 
 def known(**fields: Any) -> VolumeRecord:
-    """A volume of which generations 0 and 1 were given away, and 0 holds the ledger."""
+    """Return a volume record in which generations 0 and 1 are allocated, and 0 holds the ledger."""
     return volume(
         "v-a", **{"persistent_volume": "pv-v-a", "persistent_volume_uid": "uid-pv", **fields}, next_generation=2
     )
@@ -50,12 +50,12 @@ def after_pass(
     return ctx
 
 
-def test_it_is_written_down_which_volume_a_claim_has() -> None:
+def test_persistent_volume_of_a_pvc_is_recorded() -> None:
     [found] = after_pass(known(persistent_volume=None), claims={"v-a": claim("v-a")}).status.volumes
     assert (found.persistent_volume, found.persistent_volume_uid) == ("pv-v-a", "uid-pv")
 
 
-def test_a_claim_that_is_gone_is_made_anew_for_the_volume_it_had() -> None:
+def test_deleted_pvc_is_recreated_for_its_persistent_volume() -> None:
     assert after_pass(claims={}).effects == [RecreateClaim("v-a", "pv-v-a", "fast", "10Gi", ("ReadWriteOnce",))]
 
 
@@ -74,11 +74,13 @@ def test_a_claim_that_is_gone_is_made_anew_for_the_volume_it_had() -> None:
         pytest.param(known(), VOLUME, {"namespace_terminating": True}, id="the namespace goes"),
     ],
 )
-def test_none_is_made(of: VolumeRecord, found: PersistentVolumeView | None, observed: dict[str, Any]) -> None:
+def test_pvc_is_not_recreated_if_that_is_unnecessary_or_unsafe(
+    of: VolumeRecord, found: PersistentVolumeView | None, observed: dict[str, Any]
+) -> None:
     assert not [e for e in after_pass(of, found, **{"claims": {}, **observed}).effects if isinstance(e, RecreateClaim)]
 
 
-def test_one_that_was_put_back_is_read_before_it_is_used(wording) -> None:
+def test_recreated_pvc_is_scanned_before_use(wording) -> None:
     ctx = after_pass()
     assert ctx.effects == [ScanVolume("v-a", "uid-new")]
     assert ctx.status.volumes[0].uid == "uid-v-a"
@@ -87,7 +89,7 @@ def test_one_that_was_put_back_is_read_before_it_is_used(wording) -> None:
     assert after_pass(None, VOLUME, read(OURS, scanner=ContainerView(running=True))).effects == []
 
 
-def test_it_takes_the_place_of_the_old_one_when_its_volume_shows_that_it_is_the_one() -> None:
+def test_recreated_pvc_is_accepted_if_the_scan_matches_the_record() -> None:
     going_on = attempt(candidate("a"), candidate("b"))
     of = status(record("a", ended=end()), volumes=[known()], attempt=going_on)
     ctx = after_pass(None, VOLUME, read(OURS), status=of)
@@ -108,7 +110,7 @@ def test_it_takes_the_place_of_the_old_one_when_its_volume_shows_that_it_is_the_
         pytest.param({**OURS, "generations": [2, 1, 0]}, id="a generation too many"),
     ],
 )
-def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, wording) -> None:
+def test_recreated_pvc_is_not_used_if_the_scan_does_not_match(shown: object, wording) -> None:
     ctx = after_pass(None, VOLUME, read(shown))
     assert ctx.status.volumes[0].uid == "uid-v-a"
     assert ctx.status.volumes[0].note
@@ -126,8 +128,10 @@ def test_it_is_never_used_where_its_volume_shows_something_else(shown: object, w
         pytest.param(known(), VOLUME, {"status": status(record("a"), volumes=[known()])}, id="a node runs"),
     ],
 )
-def test_it_is_not_even_read(of: VolumeRecord, found: PersistentVolumeView, observed: dict[str, Any], wording) -> None:
-    """Not even a reading that says the right thing helps."""
+def test_ineligible_recreated_pvc_is_neither_scanned_nor_used(
+    of: VolumeRecord, found: PersistentVolumeView, observed: dict[str, Any], wording
+) -> None:
+    """The PVC stays unused even if a scan report matches the record."""
     ctx = after_pass(of, found, read(OURS), **observed)
     assert ctx.status.volumes[0].uid == "uid-v-a"
     assert ctx.status.volumes[0].note
@@ -135,7 +139,7 @@ def test_it_is_not_even_read(of: VolumeRecord, found: PersistentVolumeView, obse
     assert not [e for e in ctx.effects if isinstance(e, ScanVolume)]
 
 
-def test_another_s_pod_says_nothing() -> None:
+def test_scanner_with_another_owner_is_ignored() -> None:
     assert after_pass(None, VOLUME, read(OURS, owner_uid="another")).status.volumes[0].uid == "uid-v-a"
 
 

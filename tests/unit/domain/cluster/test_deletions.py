@@ -45,7 +45,7 @@ AGAIN = """kubectl patch pv pv-v-a --type json -p '[{"op":"remove","path":"/spec
 
 
 def running(**fields: Any) -> NetworkStatus:
-    """Node a, on claim v-a and volume pv-v-a."""
+    """Return a status with the node a, on the PVC v-a and the PersistentVolume pv-v-a."""
     known = volume("v-a", persistent_volume="pv-v-a", persistent_volume_uid="uid-pv")
     known_of = {"volumes": [known], "configuration": configuration("a"), **fields}
     return status(record("a"), **known_of)
@@ -58,7 +58,7 @@ def context_with(
     return context(of or running(), claims=claims, persistent_volumes={"pv-v-a": pv} if pv else {}, **fields)
 
 
-def test_nothing_is_taken_where_all_is_there() -> None:
+def test_no_deletion_is_reported_for_a_bound_pvc() -> None:
     for pv in (RETAIN, DELETE, None):
         assert find_deletion(context_with(claim("v-a"), pv)) is None
 
@@ -90,7 +90,7 @@ def test_nothing_is_taken_where_all_is_there() -> None:
         ),
     ],
 )
-def test_what_goes_is_named_with_the_command_that_stops_it(
+def test_deleted_pvc_or_volume_is_reported_with_its_remedy(
     found: ClaimView | None, pv: PersistentVolumeView | None, reason: DeletionReason, remedy: str | None, wording
 ) -> None:
     """`remedy` is the command in the advice, empty for advice without a command, and None for no advice."""
@@ -103,7 +103,7 @@ def test_what_goes_is_named_with_the_command_that_stops_it(
     assert (taken.message, taken.remedy) == wording
 
 
-def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery_up(wording) -> None:
+def test_terminating_host_is_reported_and_does_not_block_a_recovery(wording) -> None:
     goes = {"m1": machine("m1", deleting=True)}
     on = context_with(claim("v-a"), pods={"a": pod("a")}, machines=goes)
     taken = find_deletion(on)
@@ -122,7 +122,7 @@ def test_a_machine_that_goes_is_named_with_what_runs_there_and_holds_no_recovery
     assert deletion_blocking_recovery(gone, ["v-a"]) is None, "as if no machine went"
 
 
-def test_a_namespace_that_goes_is_all_that_is_told(wording) -> None:
+def test_terminating_namespace_takes_precedence_over_other_deletions(wording) -> None:
     taken = find_deletion(context_with(GOING, DELETE, namespace_terminating=True))
     assert taken is not None
     assert taken.reason is DeletionReason.NAMESPACE_TERMINATING
@@ -131,7 +131,7 @@ def test_a_namespace_that_goes_is_all_that_is_told(wording) -> None:
     assert KEEP in taken.remedy
 
 
-def test_only_what_a_recovery_needs_counts() -> None:
+def test_missing_pvc_is_reported_only_if_a_recovery_needs_it() -> None:
     gone = {"volumes": [volume("v-a"), volume("v-b")]}
     removed = status(record("a", ended=end()), configuration=configuration("b"), **gone)
     assert find_deletion(context_with(None, None, removed)) is None
@@ -143,7 +143,7 @@ def test_only_what_a_recovery_needs_counts() -> None:
     assert find_deletion(context_with(None, None, unborn)) is None
 
 
-def test_it_is_told_once() -> None:
+def test_deletion_event_is_repeated_only_for_additional_objects() -> None:
     taken = find_deletion(context_with(GOING, DELETE))
     assert taken is not None
     assert [event.reason for event in deletion_events(None, taken)] == ["ClaimsTerminating"]
@@ -151,7 +151,7 @@ def test_it_is_told_once() -> None:
     assert [*deletion_events(taken.reported(), replace(taken, objects=taken.objects | {"v-b"}))]
 
 
-def test_a_recovery_waits_where_it_could_start_nothing_and_that_may_change() -> None:
+def test_recovery_waits_if_no_volume_is_readable_but_one_may_return() -> None:
     assert deletion_blocking_recovery(context_with(GOING), ["v-a"]) is not None
     assert deletion_blocking_recovery(context_with(None), ["v-a"]) is not None
     assert deletion_blocking_recovery(context_with(claim("v-a")), ["v-a"]) is None
@@ -165,7 +165,7 @@ def test_a_recovery_waits_where_it_could_start_nothing_and_that_may_change() -> 
     assert [can_be_read(ctx, name) for name in ("v-a", "v-b", "v-c")] == [False, True, False]
 
 
-def test_members_stay_asked_and_what_helps_is_said_beside_it() -> None:
+def test_deletion_advice_is_appended_to_the_required_member_action() -> None:
     taken = Deletion(DeletionReason.CLAIMS_TERMINATING, frozenset(), "", KEEP)
     members = for_members(ActionKind.TRUST_OR_REMOVE_NODES, Step("members: propose"), command="kubectl ccf trust bank")
     asked = add_deletion_advice(members, taken)
@@ -176,7 +176,7 @@ def test_members_stay_asked_and_what_helps_is_said_beside_it() -> None:
     assert add_deletion_advice(Message(), None).next_step == ""
 
 
-def test_a_running_pod_is_no_obstacle_to_words() -> None:
+def test_terminating_pvc_is_reported_while_its_pod_runs() -> None:
     ctx = context_with(GOING, DELETE, pods={"a": pod("a")})
     assert find_deletion(ctx) is not None
 
@@ -191,7 +191,7 @@ def test_a_running_pod_is_no_obstacle_to_words() -> None:
         pytest.param(claim("v-b", uid="new", volume_name="pv-x"), "pv-v-b", ["a"], id="another volume bears its claim"),
     ],
 )
-def test_nobody_is_to_make_way_while_other_ledgers_come_again(
+def test_running_node_need_not_release_its_pvc_while_other_pvcs_are_being_recreated(
     other: ClaimView | None, pv: str | None, in_way: list[str]
 ) -> None:
     of = status(
@@ -208,7 +208,7 @@ def test_nobody_is_to_make_way_while_other_ledgers_come_again(
     assert in_the_way(context(of, after=60, claims=claims, persistent_volumes=volumes, pods=pods)) == in_way
 
 
-def test_what_keeps_a_pod_from_being_let_go_is_told_whatever_it_holds() -> None:
+def test_terminating_pvc_that_holds_a_pod_is_reported_even_if_recovery_does_not_need_it() -> None:
     of = status(record("a", ended=end()), volumes=[volume("v-a")])
     held = {"a": pod("a", labels={labels.VOLUME: "v-a"})}
     taken = find_deletion(context_with(GOING, DELETE, of, pods=held))
@@ -237,7 +237,7 @@ def test_what_keeps_a_pod_from_being_let_go_is_told_whatever_it_holds() -> None:
         ),
     ],
 )
-def test_a_claim_that_waits_for_its_volume_is_told_of_though_no_status_knows_it(
+def test_pvc_blocked_by_a_stale_claim_ref_is_reported_without_a_status_record(
     found: ClaimView, pv: PersistentVolumeView | None, told: bool
 ) -> None:
     forgot = status(volumes=[])

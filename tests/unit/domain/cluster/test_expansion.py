@@ -19,7 +19,7 @@ GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 
 
 def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus | None = None, **of: Any) -> Draft:
-    """A node whose claim has 10Gi, unless the claim says otherwise, where the spec asks for `size`."""
+    """Return a one-node network whose spec requests `size`. Its PVC has 10Gi, unless `of` overrides that."""
     known = {"requested": "10Gi", "capacity": "10Gi", **of}
     node = record("a", ended=end() if ended else None)
     written = status(node, volumes=[volume("v-a")], **({"service": service} if service is not None else {}))
@@ -57,7 +57,9 @@ def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus |
         "there is no service yet",
     ],
 )
-def test_claims_are_asked_to_grow(of: dict[str, Any], expected: list[ExpandClaim]) -> None:
+def test_bound_pvc_is_expanded_to_the_spec_size_and_never_shrunk(
+    of: dict[str, Any], expected: list[ExpandClaim]
+) -> None:
     assert list(expansion_changes(network(**of))) == expected
 
 
@@ -65,7 +67,7 @@ def test_claims_are_asked_to_grow(of: dict[str, Any], expected: list[ExpandClaim
 @pytest.mark.parametrize(
     ("ended", "recovers", "grows"), [(True, False, False), (False, False, True), (True, True, True)]
 )
-def test_a_volume_that_is_left_behind_grows_only_for_a_recovery(
+def test_abandoned_volume_is_expanded_only_during_a_recovery(
     why: dict[str, Any], ended: bool, recovers: bool, grows: bool
 ) -> None:
     node = record("a", ended=end() if ended else None)
@@ -95,7 +97,9 @@ def refused() -> RefusedEffect:
     ],
     ids=["not requested", "requested", "node ended", "done", "failed", "refused"],
 )
-def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reason: str, says: str, wording) -> None:
+def test_condition_reports_the_progress_of_the_expansion(
+    of: dict[str, Any], status: bool, reason: str, says: str, wording
+) -> None:
     found = summarize_expansion(network(**of))
     assert (found.status, found.reason) == (status, reason)
     assert says in found.message
@@ -104,7 +108,7 @@ def test_people_read_how_far_it_has_come(of: dict[str, Any], status: bool, reaso
 
 
 @pytest.mark.parametrize(("capacity", "grown"), [("20Gi", True), ("10Gi", False)])
-def test_a_volume_that_has_grown_is_what_the_spec_asks_for(capacity: str, grown: bool) -> None:
+def test_storage_digest_is_updated_once_the_volume_has_expanded(capacity: str, grown: bool) -> None:
     ctx = network(capacity=capacity)
     update_node_and_claim_records(ctx)
     assert (ctx.status.volumes[0].storage == storage_digest(ctx.spec)) is grown

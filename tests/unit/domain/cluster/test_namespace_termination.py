@@ -34,6 +34,8 @@ def network(**fields: Any) -> NetworkStatus:
         pytest.param(network(deletion=KNOWN), {}, True, id="it is known to go"),
     ],
 )
-def test_it_is_asked_where_anything_goes_or_is_gone(of: NetworkStatus, observed: dict[str, Any], asked: bool) -> None:
+def test_namespace_termination_is_suspected_when_any_object_is_deleted_or_missing(
+    of: NetworkStatus, observed: dict[str, Any], asked: bool
+) -> None:
     of_this_pass = observation(of, **observed)
     assert may_be_going(of_this_pass, of_this_pass.pods) is asked

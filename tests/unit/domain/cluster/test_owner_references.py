@@ -21,7 +21,7 @@ def wanted(**observed: Any) -> list[Effect]:
     return list(missing_owner_references(context(status(), **observed).observation))
 
 
-def test_all_that_has_lost_its_owner_is_taken_over_at_once() -> None:
+def test_missing_owner_references_are_restored_in_one_reconcile() -> None:
     pods = {one.name: one for one in (OWNED, OWNERLESS, THEIRS)}
     assert wanted(pods=pods, ownerless_config_maps={"b": "uid-of-b", "a": "uid-of-a"}) == [
         SetOwnerReference("Pod", "b", "uid-b"),
@@ -30,7 +30,7 @@ def test_all_that_has_lost_its_owner_is_taken_over_at_once() -> None:
     ]
 
 
-def test_a_node_whose_pod_has_lost_its_owner_is_still_that_node() -> None:
+def test_pod_without_an_owner_reference_is_adopted_and_not_replaced() -> None:
     of = status(record("a"), configuration=configuration("a"))
     plan = decide(observation(of, pods={"a": pod("a", has_controller=False)}))
     assert not [effect for effect in plan.effects if isinstance(effect, CreateNode | DeletePod)]
@@ -46,7 +46,7 @@ def test_a_node_whose_pod_has_lost_its_owner_is_still_that_node() -> None:
         (status(adopted=Adopted(decision="d", at=START, network_uids=["before"])), {}, {UID, "before"}),
     ],
 )
-def test_the_lives_of_a_network_are_those_it_has_adopted_or_its_claims_know(
+def test_known_network_uids_include_adopted_networks_and_pvc_labels(
     of: NetworkStatus, claims: Any, found: set[str]
 ) -> None:
     assert known_network_uids(observation(of, claims=claims), of) == found

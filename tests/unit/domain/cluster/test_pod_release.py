@@ -21,7 +21,7 @@ def holder(**fields: Any) -> PodView:
 
 
 def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **observed: Any) -> bool:
-    """Whether a pod is held back that names claim v-a, which is being deleted, ten seconds on."""
+    """Return whether a pod that uses the terminating PVC v-a is still held after ten seconds."""
     known = volume("v-a", retained_since=at(since) if since is not None else None)
     of = status(record("a", ended=end()), volumes=[known])
     claims = {"v-a": claim("v-a", deleting=True)}
@@ -40,13 +40,13 @@ def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None =
         pytest.param({}, True, id="it could not be read"),
     ],
 )
-def test_a_pod_is_kept_whose_claim_goes_unless_its_volume_stays(
+def test_pod_holds_a_terminating_pvc_unless_the_volume_is_retained(
     found: dict[str, PersistentVolumeView | None], is_kept: bool
 ) -> None:
     assert kept(found) is is_kept
 
 
-def test_a_volume_stays_for_sure_when_that_was_seen_a_while_ago() -> None:
+def test_retain_policy_is_trusted_only_after_the_propagation_delay() -> None:
     assert kept({"pv-v-a": RETAIN}, since=None)
     assert kept({"pv-v-a": RETAIN}, since=10.1 - PROPAGATION.total_seconds())
     assert not kept({"pv-v-a": RETAIN}, since=10 - PROPAGATION.total_seconds())
@@ -61,11 +61,11 @@ def test_a_volume_stays_for_sure_when_that_was_seen_a_while_ago() -> None:
         pytest.param({"namespace_terminating": True}, id="somebody has deleted the namespace"),
     ],
 )
-def test_nothing_is_kept_that_would_take_nothing_along(observed: dict[str, Any]) -> None:
+def test_pod_is_not_held_if_that_would_protect_no_ledger(observed: dict[str, Any]) -> None:
     assert not kept({"pv-v-a": DELETE}, **observed)
 
 
-def test_what_reads_a_volume_holds_it_too() -> None:
+def test_scanner_pod_also_holds_a_terminating_pvc() -> None:
     found = claim("v-a", deleting=True)
     scanner = pod(names.volume_scanner("bank", found.uid), labels={})
     observed = observation(status(), claims={"v-a": found}, persistent_volumes={"pv-v-a": DELETE})
@@ -76,10 +76,10 @@ def test_what_reads_a_volume_holds_it_too() -> None:
     ("deleting", "found", "goes"),
     [(True, DELETE, False), (True, RETAIN, True), (False, DELETE, False)],
 )
-def test_a_node_that_has_ended_makes_way_for_a_claim_whose_volume_stays(
+def test_terminated_pod_is_released_so_that_the_pvc_of_a_retained_volume_can_be_recreated(
     deleting: bool, found: PersistentVolumeView, goes: bool
 ) -> None:
-    """Only when it has gone can the claim be made anew."""
+    """The PVC can be recreated only after the pod is gone."""
     of = status(record("a", ended=end()), volumes=[volume("v-a", retained_since=at(0))])
     claims, volumes = {"v-a": claim("v-a", deleting=deleting)}, {"pv-v-a": found}
     ctx = context(of, after=10, pods={"a": holder()}, claims=claims, persistent_volumes=volumes)
@@ -88,7 +88,7 @@ def test_a_node_that_has_ended_makes_way_for_a_claim_whose_volume_stays(
 
 
 @pytest.mark.parametrize("fields", [{"stop": "Fenced"}, {"stop": "Retired"}, {"stop": None, "deleting": True}])
-def test_no_reason_to_let_a_node_go_takes_its_ledger_along(fields: dict[str, Any]) -> None:
+def test_pod_is_not_released_if_that_would_delete_its_ledger(fields: dict[str, Any]) -> None:
     of = status(record("a", ended=end(), stop=fields["stop"]))
     held = holder(deleting=fields.get("deleting", False))
     claims = {"v-a": claim("v-a", deleting=True)}

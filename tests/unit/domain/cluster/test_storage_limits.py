@@ -1,4 +1,4 @@
-"""What the PVCs have limits changes of `spec.storage`, and PVCs that request too much are reported."""
+"""The existing PVCs restrict changes to `spec.storage`, and PVCs that request too much are reported."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from unit.domain.given import attempt, claim, context, end, record, spec, status
 
 
 def unused(*, nodes: int = 1, going: bool = False, joiner: dict[str, Any] | None = None, **of: Any) -> list[str]:
-    """Claims that are shown, of a network with a node on v-a, and another volume on which a joiner has ended."""
+    """Return the PVCs listed as unused in a network with a node on v-a and a terminated joiner on v-j."""
     fields = {"phase": Phase.RUNNING, **{key: of.pop(key) for key in ("phase", "attempt") if key in of}}
     records = [record("a", serving=True), record("j", **(joiner or {"ended": end()}))]
     volumes = [volume("v-a"), volume("v-j", **{"lineage": (), **of})]
@@ -45,5 +45,5 @@ def unused(*, nodes: int = 1, going: bool = False, joiner: dict[str, Any] | None
         "in a recovery",
     ],
 )
-def test_claims_that_nobody_uses_are_shown(of: dict[str, Any], shown: bool) -> None:
+def test_pvc_is_listed_as_unused_only_if_it_has_no_ledger_and_no_node_needs_it(of: dict[str, Any], shown: bool) -> None:
     assert unused(**of) == (["v-j"] if shown else [])

@@ -28,7 +28,7 @@ def winner_of(world: World) -> Winner:
 
 
 def approved_loss(world: World) -> list[str]:
-    """What was approved to be missing from the winner."""
+    """Check that a winner is chosen, and return the approved data loss."""
     assert winner_of(world) is not None
     return world.attempt.approved_loss
 
@@ -48,7 +48,7 @@ def ready() -> World:
     return world
 
 
-def test_a_possible_loss_waits_for_approval_and_goes_on_with_it(wording) -> None:
+def test_recovery_with_possible_data_loss_continues_only_after_approval(wording) -> None:
     world = lost()
     attempt = awaiting(world)
     assert world.phase() is Phase.BLOCKED
@@ -70,7 +70,7 @@ def test_a_possible_loss_waits_for_approval_and_goes_on_with_it(wording) -> None
     assert world.status.message == wording
 
 
-def test_a_safe_choice_says_nothing_of_lost_views() -> None:
+def test_lossless_recovery_records_no_approved_loss() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -80,7 +80,7 @@ def test_a_safe_choice_says_nothing_of_lost_views() -> None:
     assert world.status.service.approved_loss is None
 
 
-def test_in_mode_manual_nothing_is_chosen_before_approval() -> None:
+def test_manual_mode_chooses_no_winner_before_approval() -> None:
     world = ready()
     attempt = awaiting(world)
     assert attempt.possible_loss == []
@@ -99,7 +99,7 @@ def test_a_wrong_token_approves_nothing(token: str) -> None:
     assert awaiting(world).approval is None
 
 
-def test_an_approval_is_not_good_for_another_loss() -> None:
+def test_approval_token_is_refused_after_the_possible_loss_changes() -> None:
     world = ready()
     token = awaiting(world).token
     attempt = awaiting(world)
@@ -115,7 +115,7 @@ def test_an_approval_is_not_good_for_another_loss() -> None:
     assert awaiting(world).token in world.answered[decision][0][1]
 
 
-def test_a_loss_that_grows_after_the_approval_is_asked_about_anew(wording) -> None:
+def test_loss_that_grows_after_approval_requires_a_new_approval(wording) -> None:
     world = ready()
     attempt = awaiting(world)
     world.decide(Action.APPROVE, attempt.token)
@@ -128,8 +128,8 @@ def test_a_loss_that_grows_after_the_approval_is_asked_about_anew(wording) -> No
     assert world.status.message == wording
 
 
-def test_an_approval_that_was_awaited_before_an_upgrade_is_good_after_it() -> None:
-    """Version 0.1.0 made the token from the sentences that a person was shown."""
+def test_approval_token_of_an_earlier_release_stays_valid() -> None:
+    """Version 0.1.0 derived the token from the text that described the possible loss."""
     world = lost()
     attempt = awaiting(world)
     best = best_candidate(attempt)
@@ -146,7 +146,7 @@ def test_an_approval_that_was_awaited_before_an_upgrade_is_good_after_it() -> No
     assert len(approved_loss(world)) == 1
 
 
-def test_an_approval_of_something_else_is_not_good_for_being_worded_alike() -> None:
+def test_approval_with_the_same_loss_text_but_another_token_does_not_apply() -> None:
     world = lost()
     attempt = awaiting(world)
     best = best_candidate(attempt)
@@ -164,7 +164,7 @@ def test_an_approval_of_something_else_is_not_good_for_being_worded_alike() -> N
     assert awaiting(world).winner is None
 
 
-def test_a_decision_is_not_good_for_the_next_attempt() -> None:
+def test_token_of_a_previous_attempt_is_refused() -> None:
     world = ready()
     first = awaiting(world)
     world.decide(Action.ABORT, first.token)
@@ -230,7 +230,7 @@ def test_the_pinned_volume_is_chosen() -> None:
     assert winner_of(world).volume == last.volume
 
 
-def test_in_mode_automatic_a_pin_is_no_approval_of_what_only_others_hold(wording) -> None:
+def test_pinning_a_lagging_volume_requires_approval_even_in_automatic_mode(wording) -> None:
     world = World().running()
     world.write(5)
     *_, behind = world.living()
@@ -251,7 +251,7 @@ def test_in_mode_automatic_a_pin_is_no_approval_of_what_only_others_hold(wording
     assert awaiting(world).winner is None
 
 
-def test_an_aborted_attempt_leaves_nothing_and_none_follows_before_a_resume() -> None:
+def test_abort_stops_all_nodes_and_pauses_recovery_until_a_resume() -> None:
     world = ready()
     attempt = awaiting(world)
     decision = world.decide(Action.ABORT, attempt.token, reason="the machines come back tonight")
@@ -273,7 +273,7 @@ def test_an_aborted_attempt_leaves_nothing_and_none_follows_before_a_resume() ->
     assert awaiting(world).number == attempt.number + 1
 
 
-def test_a_chosen_recovery_is_aborted_only_while_its_members_have_not_accepted_it() -> None:
+def test_abort_is_refused_after_members_accept_the_recovered_service() -> None:
     world = ready()
     token = awaiting(world).token
     world.decide(Action.APPROVE, token)
@@ -286,7 +286,7 @@ def test_a_chosen_recovery_is_aborted_only_while_its_members_have_not_accepted_i
     assert world.status.attempt is not None
 
 
-def test_what_members_have_opened_at_once_is_not_lost_by_an_abort_that_came_before_a_pass() -> None:
+def test_abort_keeps_the_commits_of_a_service_that_opened_between_reconciles() -> None:
     world = World().running()
     world.kill(*world.living())
     while (attempt := world.status.attempt) is None or attempt.winner is None:
@@ -307,7 +307,7 @@ def test_what_members_have_opened_at_once_is_not_lost_by_an_abort_that_came_befo
 
 
 @pytest.mark.parametrize("passes", [1, 2, 3, 4, 60])
-def test_an_attempt_is_aborted_at_any_step_before_its_members_accept(passes: int) -> None:
+def test_attempt_can_be_aborted_at_any_step_before_members_accept(passes: int) -> None:
     world = World().running()
     committed = world.write(5)
     world.kill(*world.living())
@@ -330,7 +330,7 @@ def test_an_attempt_is_aborted_at_any_step_before_its_members_accept(passes: int
     assert world.phase() is Phase.RUNNING
 
 
-def test_a_service_that_may_have_opened_is_given_up_only_by_a_person() -> None:
+def test_abandoning_a_possibly_opened_service_requires_approval() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -357,7 +357,7 @@ def test_a_service_that_may_have_opened_is_given_up_only_by_a_person() -> None:
     assert world.status.attempt.approval is None, "what follows is another loss"
 
 
-def test_a_decision_is_applied_once_however_often_the_operator_dies() -> None:
+def test_decision_is_applied_once_despite_repeated_operator_crashes() -> None:
     world = ready()
     attempt = awaiting(world)
     decision = world.decide(Action.ABORT, attempt.token)
@@ -372,7 +372,7 @@ def test_a_decision_is_applied_once_however_often_the_operator_dies() -> None:
     assert len(world.status.history) == 1
 
 
-def test_old_records_are_dropped_but_never_before_they_are_answered() -> None:
+def test_old_decision_records_are_pruned_only_after_their_results_are_written() -> None:
     world = ready()
     for _ in range(30):
         world.decide(Action.APPROVE, "nonsense")
@@ -384,7 +384,7 @@ def test_old_records_are_dropped_but_never_before_they_are_answered() -> None:
     assert len(world.status.decisions) == 20
 
 
-def test_who_gives_up_a_service_is_told_which_ledgers_show_that_it_was_opened(wording) -> None:
+def test_possible_loss_names_the_ledgers_that_show_the_service_was_opened(wording) -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()

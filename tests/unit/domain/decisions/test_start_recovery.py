@@ -45,7 +45,7 @@ NOBODY: Mapping[str, NodeAnswers] = {}
 
 
 def whole(**fields: Any) -> NetworkStatus:
-    """An open service of a, b and c."""
+    """Return the status of an open service with the nodes a, b and c."""
     nodes = [record(name) for name in "abc"]
     return status(*nodes, **{"configuration": configuration("a", "b", "c"), **fields})
 
@@ -81,7 +81,7 @@ def answered(plan: Plan) -> tuple[str, str]:
 
 
 def told(decision: DecisionView, plan: Plan) -> DecisionView:
-    """The decision once its status says what was decided to answer."""
+    """Return the decision with the result from `plan` in its status."""
     [answer] = [e for e in plan.effects if isinstance(e, AnswerDecision) and e.uid == decision.uid]
     return replace(decision, state=answer.state.value, message=answer.message)
 
@@ -90,17 +90,17 @@ def ending(plan: Plan) -> list[str]:
     return sorted(effect.pod for effect in plan.effects if isinstance(effect, DeletePod))
 
 
-def test_the_token_is_shown_while_nothing_is_under_way() -> None:
+def test_recovery_token_is_shown_only_for_an_open_service_without_a_recovery() -> None:
     assert reconcile(whole()).status.recovery_token == TOKEN
     assert reconcile(whole(), decided()).status.recovery_token is None
     assert reconcile(whole(service=service(opened_at=None)), heard=NOBODY).status.recovery_token is None
 
 
-def test_the_token_is_another_for_each_recovery_and_service() -> None:
+def test_token_differs_by_attempt_service_and_network() -> None:
     assert len({TOKEN, recovery_token(UID, 2, OLD), recovery_token(UID, 1, "2" * 64), recovery_token("x", 1, OLD)}) == 4
 
 
-def test_a_started_recovery_is_written_down_before_any_node_is_ended() -> None:
+def test_start_is_recorded_before_any_node_is_stopped() -> None:
     plan = reconcile(whole(), decided(reason="drill of March"))
     assert answered(plan)[0] == "Applied"
     start = plan.status.start
@@ -113,7 +113,7 @@ def test_a_started_recovery_is_written_down_before_any_node_is_ended() -> None:
     assert not any(node.serving for node in plan.status.nodes)
 
 
-def test_nodes_are_ended_only_when_no_new_clients_reach_them() -> None:
+def test_nodes_are_stopped_only_after_they_stop_receiving_traffic() -> None:
     clients = {n: pod(n, labels={labels.TRAFFIC: "true"} if n == "b" else {}) for n in "abc"}
     assert ending(reconcile(whole(start=begun()), pods=clients)) == []
     going = {**clients, "b": pod("b", labels={labels.TRAFFIC: "true"}, deleting=True)}
@@ -126,14 +126,14 @@ def test_nodes_are_ended_only_when_no_new_clients_reach_them() -> None:
     assert plan.status.start.ending_since is not None
 
 
-def test_the_high_water_mark_is_as_fresh_as_can_be_when_nodes_are_ended() -> None:
+def test_high_water_mark_is_updated_when_nodes_are_stopped() -> None:
     known = whole(start=begun(), high_water_mark={"txID": "2.20", "service": OLD, "seenAt": "2026-01-01T00:00:00Z"})
     plan = reconcile(known, heard=quorum("a", "b", "c", commit="2.25"), after=1)
     assert plan.status.high_water_mark is not None
     assert plan.status.high_water_mark.tx_id == TxID(2, 25)
 
 
-def test_joiners_end_with_the_rest_and_no_others_are_started() -> None:
+def test_start_also_stops_joiners_and_creates_no_new_nodes() -> None:
     nodes = [record(name) for name in "abcj"]
     known = status(*nodes, configuration=configuration("a", "b", "c"), start=begun(endingSince="2026-01-01T00:00:00Z"))
     plan = reconcile(known, after=1, spec=spec(nodes=5))
@@ -141,7 +141,7 @@ def test_joiners_end_with_the_rest_and_no_others_are_started() -> None:
     assert len(plan.status.nodes) == 4
 
 
-def test_the_attempt_begins_when_the_ends_prove_the_loss_and_not_before() -> None:
+def test_attempt_begins_only_after_terminations_prove_the_quorum_loss() -> None:
     started = begun(endingSince="2026-01-01T00:00:00Z")
     pods = {n: pod(n, deleting=True) for n in "abc"}
     one = {**pods, "a": pod("a", deleting=True, ccf=ended_container(0))}
@@ -157,7 +157,7 @@ def test_the_attempt_begins_when_the_ends_prove_the_loss_and_not_before() -> Non
     assert second.status.start is None
 
 
-def test_what_hangs_is_ended_too_but_its_end_is_not_taken_for_proven() -> None:
+def test_unresponsive_nodes_are_stopped_but_not_assumed_terminated() -> None:
     plan = reconcile(whole(start=begun()), heard=NOBODY)
     assert ending(plan) == ["a", "b", "c"]
     later = reconcile(plan.status, heard=NOBODY, pods={n: pod(n, deleting=True) for n in "abc"}, after=300)
@@ -165,7 +165,7 @@ def test_what_hangs_is_ended_too_but_its_end_is_not_taken_for_proven() -> None:
     assert "out-of-service" in later.status.next_step
 
 
-def test_a_proven_loss_begins_its_attempt_at_once_whatever_the_mode() -> None:
+def test_start_after_a_proven_loss_begins_an_attempt_even_if_recovery_is_disabled() -> None:
     disabled = spec(recovery={"mode": "Disabled"})
     waiting = reconcile(dead(), heard=NOBODY, spec=disabled)
     assert waiting.status.attempt is None
@@ -176,7 +176,7 @@ def test_a_proven_loss_begins_its_attempt_at_once_whatever_the_mode() -> None:
     assert reconcile(plan.status, heard=NOBODY, spec=disabled, after=2).status.attempt is not None
 
 
-def test_the_start_of_a_lost_service_ends_a_pause() -> None:
+def test_start_after_a_proven_loss_clears_the_pause() -> None:
     paused = Paused(token="paused-1", attempt=0, decision="stop", at=observation(whole()).now)
     known = dead()
     known.paused = paused
@@ -185,7 +185,7 @@ def test_the_start_of_a_lost_service_ends_a_pause() -> None:
     assert plan.status.attempt is not None
 
 
-def test_an_attempt_that_led_nowhere_is_followed_by_another_in_mode_disabled_too_until_a_person_ends_it() -> None:
+def test_started_recovery_is_retried_in_disabled_mode_until_it_is_aborted() -> None:
     world = World(recovery={"mode": "Disabled"}).running()
     committed = world.write(3)
     world.kill(*world.living())
@@ -209,7 +209,7 @@ def test_an_attempt_that_led_nowhere_is_followed_by_another_in_mode_disabled_too
 
 
 @pytest.mark.parametrize(("lost_at", "goes_on"), [(0, True), (2, False)])
-def test_what_was_started_for_one_loss_is_not_for_another(lost_at: float, goes_on: bool) -> None:
+def test_start_decision_does_not_apply_to_a_later_quorum_loss(lost_at: float, goes_on: bool) -> None:
     known = dead()
     known.quorum = QuorumStatus(verdict=Verdict.LOST, since=at(lost_at))
     led_nowhere = AttemptSummary(number=1, result=AttemptResult.SUPERSEDED, start=begun(), ended_at=at(1))
@@ -219,7 +219,7 @@ def test_what_was_started_for_one_loss_is_not_for_another(lost_at: float, goes_o
 
 
 @pytest.mark.parametrize("ends", ["called off", "withdrawn"])
-def test_a_start_that_comes_to_nothing_leaves_a_pause_as_it_was(ends: str) -> None:
+def test_cancelled_start_keeps_the_existing_pause(ends: str) -> None:
     paused = Paused(token="paused-1", attempt=0, decision="stop", at=observation(whole()).now)
     started = reconcile(whole(paused=paused), decided(), heard=NOBODY)
     assert started.status.start is not None
@@ -244,7 +244,7 @@ def test_a_start_that_comes_to_nothing_leaves_a_pause_as_it_was(ends: str) -> No
     ],
     ids=["later", "another network", "attempt", "started", "not open", "unknown"],
 )
-def test_what_cannot_be_started_is_refused_and_touches_nothing(
+def test_start_with_a_wrong_token_or_in_a_wrong_state_is_refused(
     of: NetworkStatus, token: str, data: str, wording
 ) -> None:
     before = of.start
@@ -265,7 +265,7 @@ def test_what_cannot_be_started_is_refused_and_touches_nothing(
     ],
     ids=["gone", "going", "unbound"],
 )
-def test_nothing_is_ended_that_could_not_be_recovered(claims: dict[str, Any], wording) -> None:
+def test_start_stops_no_node_if_the_pvcs_do_not_allow_a_recovery(claims: dict[str, Any], wording) -> None:
     state, message = answered(reconcile(whole(), decided(), claims=claims))
     assert state == "Refused"
     assert message == wording
@@ -280,9 +280,7 @@ GONE: dict[str, Any] = {"claims": {"v-a": claim("v-a")}}
 
 @pytest.mark.parametrize("heard_of", [True, False], ids=["answered before", "not answered yet"])
 @pytest.mark.parametrize(("ends", "state"), [("withdrawn", "Refused"), ("called off", "Applied")])
-def test_the_answer_to_a_start_that_comes_to_nothing_ends_in_the_truth(
-    ends: str, state: str, heard_of: bool, wording
-) -> None:
+def test_decision_result_is_updated_when_the_start_is_cancelled(ends: str, state: str, heard_of: bool, wording) -> None:
     made = decided()
     first = reconcile(whole(), made, heard=NOBODY)
     begun = first.status.start
@@ -305,7 +303,7 @@ def test_the_answer_to_a_start_that_comes_to_nothing_ends_in_the_truth(
     assert not [effect for effect in last.effects if isinstance(effect, AnswerDecision)]
 
 
-def test_an_answer_of_which_nothing_is_on_record_is_left_alone() -> None:
+def test_processed_decision_without_a_status_record_is_ignored() -> None:
     made = decided()
     earlier = told(made, reconcile(whole(), made))
     plan = reconcile(whole(), earlier)
@@ -313,7 +311,7 @@ def test_an_answer_of_which_nothing_is_on_record_is_left_alone() -> None:
     assert plan.status.start is None
 
 
-def test_a_person_is_told_where_the_recovery_will_ask_for_approval(wording) -> None:
+def test_start_warns_if_the_recovery_will_require_approval(wording) -> None:
     unknown = status(*[record(n, machine=None) for n in "abc"], configuration=configuration("a", "b", "c"))
     warned = answered(reconcile(unknown, decided(), machines=None))[1]
     assert warned == wording
@@ -324,11 +322,11 @@ def test_a_person_is_told_where_the_recovery_will_ask_for_approval(wording) -> N
         assert message == wording
 
 
-def test_two_of_three_volumes_are_enough() -> None:
+def test_start_is_accepted_with_two_of_three_volumes() -> None:
     assert answered(reconcile(whole(), decided(), claims={n: claim(n) for n in ("v-a", "v-b")}))[0] == "Applied"
 
 
-def test_it_can_be_called_off_before_nodes_are_ended_and_not_after() -> None:
+def test_start_can_be_aborted_only_before_nodes_are_stopped() -> None:
     plan = reconcile(whole(start=begun()), decided(Action.ABORT, TOKEN_OF_BEGUN))
     assert answered(plan)[0] == "Applied"
     assert plan.status.start is None
@@ -339,7 +337,7 @@ def test_it_can_be_called_off_before_nodes_are_ended_and_not_after() -> None:
     assert answered(wrong)[0] == "Refused"
 
 
-def test_a_token_that_was_used_is_not_good_again_although_it_was_called_off() -> None:
+def test_token_of_an_aborted_start_cannot_be_reused() -> None:
     started = reconcile(whole(), decided())
     assert started.status.start is not None
     off = reconcile(started.status, decided(Action.ABORT, started.status.start.token), heard=NOBODY)
@@ -347,14 +345,14 @@ def test_a_token_that_was_used_is_not_good_again_although_it_was_called_off() ->
     assert answered(reconcile(off.status, decided()))[0] == "Refused"
 
 
-def test_nodes_of_an_adopted_network_need_no_ending() -> None:
+def test_start_on_an_adopted_network_begins_an_attempt_immediately() -> None:
     adopted = Adopted(decision="adopt", at=observation(whole()).now)
     known = status(configuration=configuration("a", "b", "c"), adopted=adopted)
     plan = reconcile(known, decided(), heard=NOBODY, spec=spec(recovery={"mode": "Disabled"}))
     assert plan.status.attempt is not None
 
 
-def test_a_quorum_that_leads_on_does_not_stop_the_ending() -> None:
+def test_start_keeps_stopping_nodes_while_the_quorum_is_healthy() -> None:
     started = begun(endingSince="2026-01-01T00:00:00Z")
     heard = {n: answers(n, configs=(config("a", "b", "c"),), primary="a") for n in "abc"}
     assert ending(reconcile(whole(start=started), heard=heard)) == ["a", "b", "c"]

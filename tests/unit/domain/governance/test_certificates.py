@@ -52,7 +52,7 @@ SERVICE, NODES = ActionName.SET_SERVICE_CERTIFICATE_VALIDITY, ActionName.SET_ALL
 
 @cache
 def certificate(end_at: datetime) -> str:
-    """A self-signed certificate that ends then."""
+    """Return a self-signed certificate that expires at `end_at`."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "CCF")])
     made = x509.CertificateBuilder(name, name, key.public_key(), 1, START - 400 * DAY, end_at)
@@ -79,26 +79,28 @@ def actions(ctx: Draft) -> list[str]:
         (1, timedelta(hours=8), True),
     ],
 )
-def test_of_the_last_month_or_the_last_third(days: int, left: timedelta, due: bool) -> None:
+def test_certificate_is_expiring_in_its_last_30_days_or_last_third_of_validity(
+    days: int, left: timedelta, due: bool
+) -> None:
     of = open_until(START + left)
     found = actions(context(of, spec=spec(certificates={"serviceValidityDays": days})))
     assert found == ([SERVICE] if due else [])
 
 
-def test_nodes_are_renewed_together_and_the_first_to_end_counts() -> None:
+def test_expiring_node_certificates_are_grouped_under_the_earliest_expiry() -> None:
     ctx = context(
         open_until(START + 300 * DAY, ("a", START + 9 * DAY), ("b", START + 8 * DAY), ("c", START + 90 * DAY))
     )
     assert expiring_certificates(ctx) == (Expiring("a, b", START + 8 * DAY, NODES, 365),)
 
 
-def test_the_ends_are_told_of_the_service_and_of_the_first_node() -> None:
+def test_service_expiry_and_earliest_node_expiry_are_reported() -> None:
     of = open_until(START + 300 * DAY, ("a", START + 9 * DAY), ("b", START + 8 * DAY))
     assert certificate_ends(context(of)) == {"service": START + 300 * DAY, "nodes": START + 8 * DAY}
 
 
-def test_only_nodes_that_can_be_renewed_count() -> None:
-    # Those that have ended need none; those that members have not trusted get theirs when they do.
+def test_certificates_of_terminated_and_pending_nodes_are_ignored() -> None:
+    # A terminated node needs no certificate, and a pending node gets one when the members trust it.
     soon = START + DAY
     gone = record("a", certificate_expires_at=soon, ended=end())
     pending = record("b", certificate_expires_at=soon)
@@ -108,7 +110,7 @@ def test_only_nodes_that_can_be_renewed_count() -> None:
     assert not actions(context(of))
 
 
-def test_the_certificate_that_the_primary_shows_counts_not_the_one_on_record() -> None:
+def test_certificate_from_the_primary_takes_precedence_over_the_status() -> None:
     of = open_until(START + DAY, ("a", START + 300 * DAY))
     said = quorum("a")["a"]
     assert said.network is not None
@@ -117,7 +119,7 @@ def test_the_certificate_that_the_primary_shows_counts_not_the_one_on_record() -
     assert actions(context(of, answers={"a": replace(said, network=renewed)})) == []
 
 
-def test_while_members_are_awaited_it_is_that_of_the_recovered_service() -> None:
+def test_recovered_service_certificates_are_checked_while_awaiting_members() -> None:
     winner = chosen_node("r-a", service_certificate=certificate(START + DAY))
     network = configuration("r-a").model_copy(update={"service": NEW})
     of = open_until(START + 300 * DAY)
@@ -126,11 +128,11 @@ def test_while_members_are_awaited_it_is_that_of_the_recovered_service() -> None
     assert actions(context(of)) == [SERVICE, NODES]
 
 
-def test_what_cannot_be_read_is_not_spoken_of() -> None:
+def test_unparsable_certificate_is_not_reported_as_expiring() -> None:
     assert not actions(context(status(service=service(certificate="PEM"), configuration=configuration("a"))))
 
 
-def test_the_proposal_is_exact_and_the_same_all_day() -> None:
+def test_renewal_proposal_is_identical_throughout_the_day() -> None:
     of = open_until(START + DAY, ("a", START + DAY))
     morning, evening = context(of, after=1), context(of, after=80_000)
     assert renewals(morning) == renewals(evening)
@@ -141,7 +143,7 @@ def test_the_proposal_is_exact_and_the_same_all_day() -> None:
     assert json.dumps({"actions": renewals(morning)}) in describe_expiry(morning, expiring_certificates(morning))
 
 
-def test_words_tell_what_has_ended_from_what_will(wording) -> None:
+def test_message_distinguishes_expired_from_expiring_certificates(wording) -> None:
     ctx = context(open_until(START - DAY, ("a", START + DAY)))
     said = describe_expiry(ctx, expiring_certificates(ctx))
     assert "2025-12-31 00:00" in said
@@ -153,13 +155,13 @@ def test_words_tell_what_has_ended_from_what_will(wording) -> None:
 @pytest.mark.parametrize(
     ("left", "status", "reason"), [(300, "False", "Valid"), (1, "True", "RunOutSoon"), (-1, "True", "Expired")]
 )
-def test_the_condition(left: int, status: str, reason: str) -> None:
+def test_condition_reports_valid_expiring_and_expired_certificates(left: int, status: str, reason: str) -> None:
     ctx = context(open_until(START + left * DAY))
     found = next(c for c in updated_conditions(ctx, None) if c.type == "CertificatesExpiring")
     assert (found.status, found.reason) == (status, reason)
 
 
-def test_a_node_that_is_silent_keeps_the_end_that_was_seen() -> None:
+def test_unresponsive_node_keeps_its_last_observed_expiry() -> None:
     observed = replace(answers("a"), certificate_expires_at=START + DAY)
     first = context(status(record("a")), answers={"a": observed})
     update_records(first)
@@ -175,12 +177,12 @@ def test_a_certificate_of_one_day_is_renewed_for_a_day_from_now() -> None:
 
 
 @pytest.mark.parametrize(("left", "due"), [(122, False), (121, True), (31, True), (-1, True)])
-def test_the_operators_member_renews_after_two_thirds_of_their_life(left: int, due: bool) -> None:
+def test_operator_member_renews_after_two_thirds_of_the_validity(left: int, due: bool) -> None:
     ctx = context(open_until(START + left * DAY))
     assert [one["name"] for one in early_renewals(ctx)] == ([SERVICE] if due else [])
 
 
-def test_members_read_the_command_that_renews_them() -> None:
+def test_condition_includes_the_renew_command() -> None:
     found = next(
         c for c in updated_conditions(context(open_until(START + DAY)), None) if c.type == "CertificatesExpiring"
     )
@@ -196,7 +198,7 @@ def test_members_read_the_command_that_renews_them() -> None:
         pytest.param({"phase": AttemptPhase.JOINING}, [], True, id="joining"),
     ],
 )
-def test_who_is_said_to_renew_them_in_a_recovery(
+def test_renew_command_is_shown_in_a_recovery_only_if_the_operator_will_not_renew(
     fields: dict[str, Any], ballots: list[str], members_renew: bool, wording
 ) -> None:
     winner = chosen_node("r-a", service_certificate=certificate(START + DAY))

@@ -37,7 +37,7 @@ def recovering(phase=AttemptPhase.AWAITING_MEMBERS, **fields):
         ({"attempt": recovering(reason=Reason.TWO_SERVICES)}, None),
     ],
 )
-def test_which_service_is_offered(fields, expected) -> None:
+def test_members_are_routed_only_to_a_service_that_is_safe_to_govern(fields, expected) -> None:
     assert service_for_members(given.status(**fields)) == expected
 
 
@@ -72,7 +72,7 @@ def test_a_node_that_leaves_loses_the_label_without_delaying_the_others() -> Non
     assert changes("c", given.quorum("a", "b", members="abc")) == expected
 
 
-def test_labels_stay_as_they_are_while_the_answers_are_missing() -> None:
+def test_labels_are_unchanged_while_node_responses_are_missing() -> None:
     assert changes("ab", {}) == {}
     awaited = {**given.quorum("a", "b", members="abc"), "c": NodeAnswers(awaited=True)}
     assert changes("abc", awaited) == changes("ab", awaited) == {}

@@ -49,7 +49,7 @@ def unopened() -> NetworkStatus:
 
 
 def recovering(phase: AttemptPhase = AttemptPhase.AWAITING_MEMBERS, **fields: Any) -> NetworkStatus:
-    """Node a was chosen, and b has joined it."""
+    """Return the status of a recovery in which node a is the winner and b has joined it."""
     nodes = (record("a", attempt=1, joined_at=at(0)), record("b", attempt=1, joined_at=at(0)))
     chosen = chosen_node("a", public_key=KEY)
     known = attempt(recovered("a", "2.20", node="a"), phase=phase, winner=chosen, base_service=BASE, **fields)
@@ -57,7 +57,7 @@ def recovering(phase: AttemptPhase = AttemptPhase.AWAITING_MEMBERS, **fields: An
 
 
 def waits(**fields: Any) -> dict[str, Any]:
-    """What nodes of a recovered service say that the members must accept."""
+    """Return the response fields of a recovered service that the members have not accepted yet."""
     return {"key": KEY, "status": "Recovering", "state": "PartOfPublicNetwork", **fields}
 
 
@@ -71,7 +71,7 @@ def observe(of: NetworkStatus, **observed: Any) -> Observation:
 
 
 def kept(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
-    """What is kept, where governance was read of the service as the nodes' answers in this pass show it."""
+    """Return the next governance status. By default, the governance query and the nodes see the same service status."""
     context = Draft.of(_of_this_pass(observe(of, **observed)))
     view = view_service(context, context.status.service.public_key, context.status.nodes)
     winner = context.status.attempt.winner if context.status.attempt is not None else None
@@ -100,7 +100,7 @@ OPENING = gov_api.transition_service_to_open(SERVICE)
 ACCEPTING = gov_api.transition_service_to_open(SERVICE, BEFORE)
 
 
-# Whom to ask
+# Which node is queried
 
 
 def asked(observed: Observation) -> str | None:
@@ -108,13 +108,13 @@ def asked(observed: Observation) -> str | None:
     return node.name if node is not None else None
 
 
-def test_the_agreed_primary_is_asked_while_members_are_awaited() -> None:
+def test_governance_is_queried_on_the_primary_while_awaiting_members() -> None:
     assert asked(observe(unopened())) == "a"
     assert asked(observe(recovering())) == "a"
     assert asked(observe(recovering(), answers=quorum("b", "a", **accepted()))) == "b"
 
 
-def test_nobody_is_asked_where_nobody_leads_or_members_have_no_frontend_yet() -> None:
+def test_governance_is_not_queried_without_a_primary_or_a_ready_frontend() -> None:
     alone = {"a": answers("a", configs=[config("a", "b")], primary="a", **waits())}
     assert asked(observe(recovering(), answers=alone)) is None
     closed = {name: replace(said, ready_gov=False) for name, said in quorum("a", "b", **waits()).items()}
@@ -131,11 +131,11 @@ def test_nobody_is_asked_where_nobody_leads_or_members_have_no_frontend_yet() ->
         status(record("a"), attempt=attempt()),
     ],
 )
-def test_nobody_is_asked_where_nothing_is_awaited_of_members(of: NetworkStatus) -> None:
+def test_governance_is_not_queried_when_no_member_action_is_pending(of: NetworkStatus) -> None:
     assert asked(observe(of)) is None
 
 
-def test_of_an_open_service_the_primary_is_asked_where_the_operator_is_a_member() -> None:
+def test_open_service_is_queried_if_the_operator_has_a_member() -> None:
     open_service = status(record("a"), record("b"), phase=Phase.RUNNING, service=ServiceStatus(public_key=KEY))
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
     observed = observe(open_service, spec=with_member, answers=quorum("a", "b", key=KEY))
@@ -143,7 +143,7 @@ def test_of_an_open_service_the_primary_is_asked_where_the_operator_is_a_member(
 
 
 @pytest.mark.parametrize("reason", ["LossDoubted", "TwoServices"])
-def test_while_members_had_better_wait_an_operator_that_is_one_looks_what_it_has_proposed(reason: str) -> None:
+def test_operator_member_still_queries_governance_while_the_recovery_is_in_doubt(reason: str) -> None:
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
     observed = observe(recovering(reason=reason), spec=with_member, governance=ALL)
     assert asked(observed) == "a"
@@ -152,10 +152,10 @@ def test_while_members_had_better_wait_an_operator_that_is_one_looks_what_it_has
     assert asked(observe(recovering(reason=reason), spec=with_member, answers=quorum("b", "a", **accepted()))) is None
 
 
-# What is kept
+# The governance status
 
 
-def test_members_and_the_opening_are_told_by_name(wording) -> None:
+def test_status_lists_members_and_ballots_by_name(wording) -> None:
     said = replace(ALL, proposals=(proposal(OPENING, voted=("alice",)),))
     found = kept(unopened(), governance=said)
     assert found is not None
@@ -168,14 +168,14 @@ def test_members_and_the_opening_are_told_by_name(wording) -> None:
     assert one.actions[0].replace(KEY[:8], "KEY") == wording
 
 
-def test_a_member_the_spec_does_not_have_is_told_by_its_id() -> None:
+def test_member_that_is_not_in_the_spec_is_listed_by_id() -> None:
     stranger = MemberState("d" * 64, "Accepted", "PEM", recovers=False)
     found = kept(unopened(), governance=replace(ALL, members=(stranger,)))
     assert found is not None
     assert found.members.not_active == ["dddddddd…"]
 
 
-def test_the_operators_own_member_is_waited_for_by_nobody(wording) -> None:
+def test_operator_member_is_excluded_from_member_counts_and_missing_ballots(wording) -> None:
     opening = gov_api.transition_service_to_open(SERVICE, BEFORE)
     of_the_operator = replace(proposal(opening), proposer_id=IDS["carol"])
     said = GovernanceState((member("alice"), member("carol", "Accepted", recovers=False)), 1, (of_the_operator,))
@@ -187,7 +187,7 @@ def test_the_operators_own_member_is_waited_for_by_nobody(wording) -> None:
     assert found.proposals[0].proposer == wording
 
 
-def test_who_has_no_share_is_not_asked_for_one() -> None:
+def test_members_without_a_share_are_not_listed_as_recovery_members() -> None:
     people = (member("alice", role="Owner"), member("bob", recovers=False), member("carol", role="NonParticipant"))
     found = kept(unopened(), governance=replace(ALL, members=people))
     assert found is not None
@@ -207,13 +207,15 @@ def test_who_has_no_share_is_not_asked_for_one() -> None:
         (recovering(), gov_api.transition_service_to_open(SERVICE, OTHER), False),
     ],
 )
-def test_which_proposals_open_the_service(of: NetworkStatus, action: gov_api.Action, opens: bool) -> None:
+def test_proposal_counts_as_an_opening_only_with_matching_service_identities(
+    of: NetworkStatus, action: gov_api.Action, opens: bool
+) -> None:
     found = kept(of, governance=replace(ALL, proposals=(proposal(action),)))
     assert found is not None
     assert [one.opens for one in found.proposals] == [opens]
 
 
-def test_what_opens_comes_first_and_the_rest_is_counted() -> None:
+def test_opening_proposals_are_listed_first_and_the_list_is_capped() -> None:
     others = [proposal(gov_api.trigger_snapshot(), number=number) for number in range(1, 20)]
     said = replace(
         ALL, proposals=(*others, proposal(OPENING, number=99), proposal(OPENING, voted=("bob",), number=100))
@@ -224,7 +226,7 @@ def test_what_opens_comes_first_and_the_rest_is_counted() -> None:
     assert [int(one.id, 16) for one in found.proposals[:3]] == [100, 99, 1]
 
 
-def test_what_members_write_does_not_fill_the_status() -> None:
+def test_large_proposal_is_truncated_in_the_status() -> None:
     many = proposal(*({"name": "x" * 5000, "args": {}} for _ in range(500)))
     found = kept(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
@@ -234,7 +236,7 @@ def test_what_members_write_does_not_fill_the_status() -> None:
 
 
 @pytest.mark.parametrize("written", ["\x1b[2Kharmless", "\ud800", "a\nb", "\u202ereversed"])
-def test_what_a_member_writes_steers_no_terminal_and_fits_into_the_status(written: str) -> None:
+def test_unprintable_characters_in_proposals_are_replaced(written: str) -> None:
     many = proposal({"name": written, "args": {}}, gov_api.remove_node(written))
     found = kept(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
@@ -242,7 +244,7 @@ def test_what_a_member_writes_steers_no_terminal_and_fits_into_the_status(writte
     assert GovernanceStatus.model_validate_json(found.model_dump_json()) == found
 
 
-def test_what_was_known_stays_while_nobody_can_be_asked() -> None:
+def test_governance_status_of_the_same_service_is_kept_when_the_query_fails() -> None:
     before = kept(unopened(), governance=ALL)
     assert before is not None
     of = unopened().model_copy(update={"governance": before})
@@ -251,7 +253,7 @@ def test_what_was_known_stays_while_nobody_can_be_asked() -> None:
     assert kept(recovering().model_copy(update={"governance": before.model_copy(update={"service": OLD})})) is None
 
 
-def test_a_proposal_that_is_accepted_between_two_questions_is_not_said_to_be_missing() -> None:
+def test_proposal_accepted_between_two_queries_is_not_reported_as_missing() -> None:
     before = kept(recovering(), governance=replace(ALL, proposals=(proposal(ACCEPTING, voted=("alice",)),)))
     of = recovering().model_copy(update={"governance": before})
     assert kept(of, governance=replace(ALL, service_status="WaitingForRecoveryShares")) == before
@@ -264,12 +266,12 @@ def test_a_proposal_that_is_accepted_between_two_questions_is_not_said_to_be_mis
         recovering(AttemptPhase.JOINING),
     ],
 )
-def test_nothing_is_kept_once_nothing_is_awaited(of: NetworkStatus) -> None:
+def test_governance_status_is_cleared_when_no_member_action_is_pending(of: NetworkStatus) -> None:
     before = kept(unopened(), governance=ALL)
     assert kept(of.model_copy(update={"governance": before}), governance=ALL) is None
 
 
-def test_nothing_is_kept_once_the_members_have_done_their_part() -> None:
+def test_governance_status_is_cleared_when_decryption_starts() -> None:
     before = kept(recovering(), governance=ALL)
     of = recovering(timeline=Timeline(accepted_at=at(0))).model_copy(update={"governance": before})
     decrypting = quorum("a", "b", **accepted() | {"state": "ReadingPrivateLedger"})

@@ -99,7 +99,7 @@ def context_with(
     wanted: int = 3,
     **observed: Any,
 ) -> Draft:
-    """What a pass leads to, where the operator's member is there and active."""
+    """Plan membership changes and signatures for one reconcile, by default with an active operator member."""
     of = before or status(
         *nodes, configuration=known or configuration("a", "b", "c"), quorum=QuorumStatus(verdict=verdict)
     )
@@ -115,7 +115,7 @@ def signed(ctx: Draft) -> list[SignAsMember]:
 
 
 def proposed(ctx: Draft) -> list[tuple[str, str]]:
-    """Names of actions with the nodes they are about."""
+    """Return the name and the target node of each proposed action."""
     made = [effect for effect in signed(ctx) if isinstance(effect, Propose)]
     assert len(made) <= 1
     names = {node_id(name): name for name in "abcdefgj"}
@@ -136,7 +136,7 @@ def test_a_lost_minority_is_replaced_in_one_proposal() -> None:
 
 
 def joining_through_silent_node(*proposals: ProposalState) -> Draft:
-    """Five nodes that are to be six. The machine of `e`, which led when `j` was made, does not answer."""
+    """Scale from five nodes to six. The host of `e`, which was the primary when `j` was created, is unreachable."""
     nodes = [*ABC, record("d"), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
     said = {**quorum(*"abcd", members="abcde", rows=rows), "j": pending("j")}
@@ -144,20 +144,20 @@ def joining_through_silent_node(*proposals: ProposalState) -> Draft:
     return context_with(nodes, said, consortium(*proposals), before=before, wanted=6)
 
 
-def test_nobody_is_to_propose_a_joiner_whose_target_is_silent() -> None:
+def test_joiner_with_an_unresponsive_target_is_not_proposed() -> None:
     ctx = joining_through_silent_node()
     assert not signed(ctx)
     assert not ensure_nodes(ctx, view(ctx)).trust
 
 
-def test_a_proposal_for_such_a_joiner_keeps_its_ballots_and_no_more_are_asked_for() -> None:
+def test_proposal_for_a_joiner_with_an_unresponsive_target_stays_open_but_is_not_shown() -> None:
     ctx = joining_through_silent_node(is_open(TRUSTED, votes=[OTHER]))
     assert not signed(ctx)
     assert ctx.status.operator_member is not None
     assert ctx.status.operator_member.proposal is None
 
 
-def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_pointed_out(wording) -> None:
+def test_unresponsive_join_target_that_blocks_a_replacement_is_reported(wording) -> None:
     nodes = [*ABC, record("d", ended=end()), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
     said = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
@@ -169,7 +169,7 @@ def test_a_silent_target_that_holds_up_the_replacement_of_an_ended_node_is_point
     assert summary.next_step == wording
 
 
-def test_a_joiner_makes_way_once_its_silent_target_is_removed() -> None:
+def test_joiner_is_stopped_when_its_unresponsive_target_is_removed() -> None:
     nodes = [*ABC, record("e", stop=StopReason.RETIRED), record("j", join_target="e")]
     ctx = context_with(nodes, {**quorum(*"abc", rows=ROWS), "j": pending("j")}, wanted=4)
     assert not signed(ctx)
@@ -181,37 +181,37 @@ RENEWED = set_all_nodes_certificate_validity("251231000000Z", 365)
 
 
 def expiring(*proposals: ProposalState, nodes: Sequence[NodeRecord] = ABC) -> Draft:
-    """A service whose nodes' certificates run out soon."""
+    """Reconcile a service whose node certificates expire soon."""
     records = [record.model_copy(update={"certificate_expires_at": SOON}) for record in nodes]
     ended = any(record.ended for record in nodes)
     said = without_minority(joiner=False) if ended else quorum("a", "b", "c", rows=ROWS)
     return context_with(records, said, consortium(*proposals), verdict=Verdict.DEGRADED if ended else Verdict.HEALTHY)
 
 
-def test_certificates_are_renewed_before_they_run_out() -> None:
+def test_certificates_are_renewed_before_they_expire() -> None:
     [message] = signed(expiring())
     assert isinstance(message, Propose)
     assert message.actions == (RENEWED,)
 
 
-def test_what_was_proposed_days_ago_is_left_to_the_members() -> None:
+def test_open_renewal_from_an_earlier_day_is_not_proposed_again() -> None:
     before = set_all_nodes_certificate_validity("251227000000Z", 365)
     assert signed(expiring(is_open(before))) == []
     assert signed(expiring(is_open(before, by=OTHER))) == []
 
 
-def test_nodes_go_before_certificates() -> None:
+def test_membership_changes_take_precedence_over_certificate_renewal() -> None:
     [message] = signed(expiring(is_open(RENEWED, votes=[OTHER]), nodes=DEAD))
     assert isinstance(message, Withdraw)
     assert proposed(expiring(nodes=DEAD)) == [("remove_node", "c")]
 
 
-def test_certificates_go_before_snapshots() -> None:
+def test_certificate_renewal_takes_precedence_over_snapshots() -> None:
     [message] = signed(expiring(is_open(trigger_snapshot(), votes=[OTHER])))
     assert isinstance(message, Withdraw)
 
 
-def test_the_dead_are_removed_at_once_while_nobody_waits_to_be_trusted() -> None:
+def test_terminated_node_is_removed_immediately_if_no_joiner_is_pending() -> None:
     assert proposed(context_with(DEAD, without_minority(joiner=False))) == REPLACED[:1]
 
 
@@ -226,7 +226,7 @@ def test_the_row_of_a_terminated_joiner_is_not_mixed_into_another_proposal():
     assert [message.actions for message in signed(ctx)] == [(remove_node(node_id("c")),)]
 
 
-def test_where_all_is_well_nothing_is_signed() -> None:
+def test_nothing_is_signed_for_a_healthy_network() -> None:
     assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"})))
 
 
@@ -239,22 +239,22 @@ def test_where_all_is_well_nothing_is_signed() -> None:
     ],
     ids=["silent", "another node answers", "not waiting"],
 )
-def test_a_joiner_that_does_not_prove_to_be_there_is_not_trusted(observed: dict[str, NodeAnswers]) -> None:
+def test_joiner_that_does_not_confirm_its_id_and_pending_state_is_not_trusted(observed: dict[str, NodeAnswers]) -> None:
     assert proposed(context_with([*DEAD, JOINER], {**without_minority(), **observed})) == REPLACED[:1]
 
 
-def test_a_joiner_that_is_being_ended_is_not_trusted() -> None:
+def test_joiner_that_is_being_stopped_is_not_trusted() -> None:
     pods = {name: pod(name, deleting=name == "j") for name in "abj"}
     assert proposed(context_with([*DEAD, JOINER], without_minority(), pods=pods)) == REPLACED[:1]
     stopped = record("j", join_target="a", stop="NotNeeded")
     assert proposed(context_with([*DEAD, stopped], without_minority())) == REPLACED[:1]
 
 
-def test_a_node_that_the_operator_did_not_make_is_not_trusted() -> None:
+def test_node_that_the_operator_did_not_create_is_not_trusted() -> None:
     assert proposed(context_with(DEAD, without_minority())) == REPLACED[:1]
 
 
-def test_what_has_been_applied_and_not_committed_is_not_proposed_again() -> None:
+def test_applied_but_uncommitted_change_is_not_proposed_again() -> None:
     rows = {**ROWS, "c": "Retired", "j": "Trusted"}
     said = {**quorum("a", "b", members="abc", rows=rows), "j": pending("j")}
     assert not signed(context_with([*DEAD, JOINER], said))
@@ -269,7 +269,7 @@ def test_surplus_nodes_leave_one_at_a_time() -> None:
 
 
 def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Draft:
-    """A pass over a service of one node more than is wanted."""
+    """Reconcile a service that has one node more than the spec requests."""
     told = [name for name in trusted if name not in silent and name != leads]
     said = quorum(leads, *told, members=trusted, rows={n: "Trusted" for n in trusted})
     known = configuration(*trusted)
@@ -278,7 +278,7 @@ def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: 
 
 @pytest.mark.parametrize("votes", [[], [OTHER]])
 @pytest.mark.parametrize("silent", ["", "b", "c", "d"])
-def test_the_surplus_node_whose_removal_is_open_stays_the_one_whoever_is_silent(silent: str, votes: list[str]) -> None:
+def test_open_removal_of_a_surplus_node_is_kept_when_a_node_is_unresponsive(silent: str, votes: list[str]) -> None:
     for name in "bcd":
         governance = consortium(is_open(remove_node(node_id(name)), votes=votes))
         ctx = too_many(*silent, governance=governance)
@@ -288,30 +288,30 @@ def test_the_surplus_node_whose_removal_is_open_stays_the_one_whoever_is_silent(
         assert name in ctx.status.operator_member.proposal.what[0]
 
 
-def test_one_that_has_come_to_lead_is_the_surplus_one_no_more() -> None:
+def test_removal_of_a_surplus_node_is_withdrawn_if_it_becomes_the_primary() -> None:
     [message] = signed(too_many(leads="d", governance=consortium(is_open(remove_node(node_id("d"))))))
     assert isinstance(message, Withdraw)
 
 
-def test_what_would_leave_no_quorum_makes_way_for_what_would_not() -> None:
+def test_removal_that_would_lose_the_quorum_is_replaced_by_a_safe_one() -> None:
     [message] = signed(too_many("c", "d", trusted="abcde", governance=consortium(is_open(remove_node(node_id("e"))))))
     assert isinstance(message, Withdraw)
     assert proposed(too_many("c", "d", trusted="abcde")) == [("remove_node", "d")]
 
 
-def test_what_another_member_would_remove_is_not_what_the_operator_would() -> None:
+def test_removal_proposed_by_another_member_does_not_change_the_operators_choice() -> None:
     theirs = is_open(remove_node(node_id("b")), by=OTHER)
     assert proposed(too_many("d", governance=consortium(theirs))) == [("remove_node", "d")]
 
 
-def test_of_nodes_that_are_as_new_it_is_always_the_same() -> None:
+def test_choice_among_surplus_nodes_of_equal_age_is_deterministic() -> None:
     for order in ("abcd", "dcba", "cdba"):
         nodes = [record(n) for n in order]
         said = quorum("a", "b", "c", "d", rows={n: "Trusted" for n in "abcd"})
         assert proposed(context_with(nodes, said, known=configuration(*"abcd"))) == [("remove_node", "d")]
 
 
-def test_odd_actions_of_its_own_member_trouble_nobody() -> None:
+def test_own_proposal_with_malformed_actions_is_withdrawn() -> None:
     arguments: list[Any] = [None, [], {"node_id": [{}]}, {}]
     odd: list[Action] = [{"name": "remove_node", "args": args} for args in arguments]
     [message] = signed(too_many(governance=consortium(is_open(*odd))))
@@ -319,11 +319,11 @@ def test_odd_actions_of_its_own_member_trouble_nobody() -> None:
 
 
 @pytest.mark.parametrize("verdict", [Verdict.SUSPECTED, Verdict.LOST, Verdict.UNKNOWN])
-def test_in_doubt_nothing_is_signed(verdict: Verdict) -> None:
+def test_nothing_is_signed_without_a_confirmed_quorum(verdict: Verdict) -> None:
     assert not signed(context_with([*DEAD, JOINER], without_minority(), verdict=verdict))
 
 
-def test_nodes_that_a_person_has_ended_to_have_it_recovered_are_not_removed() -> None:
+def test_nodes_stopped_by_a_start_decision_are_not_removed() -> None:
     known = {"configuration": configuration("a", "b", "c"), "quorum": QuorumStatus(verdict=Verdict.DEGRADED)}
     begun = Start(token="1-x", attempt=1, decision="drill", at=DEAD[0].planned_at)
     of = status(*DEAD, JOINER, start=begun, **known)
@@ -345,18 +345,18 @@ def test_without_a_primary_or_an_open_service_nothing_is_signed() -> None:
     assert not signed(context_with([*DEAD, JOINER], shut))
 
 
-def test_a_service_that_was_never_open_is_the_members_to_open() -> None:
+def test_operator_does_not_propose_the_first_opening() -> None:
     of = status(*ABC, configuration=configuration("a", "b", "c"), quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     of.service.opened_at = None
     said = quorum("a", "b", "c", status="Opening")
     assert not signed(context_with(ABC, said, consortium(service="Opening"), before=of))
 
 
-# What is open already
+# Proposals that are already open
 
 
 @pytest.mark.parametrize("by", [MEMBER, OTHER])
-def test_what_is_open_is_not_proposed_again(by: str) -> None:
+def test_open_proposal_is_not_duplicated(by: str) -> None:
     open_one = is_open(TRUSTED, remove_node(node_id("c")), by=by)
     assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(open_one)))
 
@@ -366,7 +366,7 @@ def test_what_is_open_is_not_proposed_again(by: str) -> None:
     ["260301000000Z", "260101000100Z", "251130000000Z", "", "yesterday", "2025-12-31 00:00:00", 251231, None],
 )
 @pytest.mark.parametrize("by", [MEMBER, OTHER])
-def test_who_would_trust_a_node_with_an_odd_certificate_does_not_do_what_is_due(by: str, valid_from: Any) -> None:
+def test_trust_proposal_with_an_unexpected_valid_from_is_not_reused(by: str, valid_from: Any) -> None:
     odd = {"name": "transition_node_to_trusted", "args": {"node_id": node_id("j"), "valid_from": valid_from}}
     governance = consortium(is_open(remove_node(node_id("c")), odd, by=by, votes=[OTHER]))
     ctx = context_with([*DEAD, JOINER], without_minority(), governance)
@@ -379,24 +379,24 @@ def test_who_would_trust_a_node_with_an_odd_certificate_does_not_do_what_is_due(
 
 
 @pytest.mark.parametrize("days", [1, 400, "90", 0])
-def test_nor_does_who_would_trust_it_for_another_time(days: Any) -> None:
+def test_trust_proposal_with_another_validity_period_is_not_reused(days: Any) -> None:
     limited = transition_node_to_trusted(node_id("j"), "251231000000Z", days)
     governance = consortium(is_open(remove_node(node_id("c")), limited, by=OTHER))
     assert proposed(context_with([*DEAD, JOINER], without_minority(), governance)) == REPLACED
 
 
 @pytest.mark.parametrize("valid_from", ["251231000000Z", "251203000000Z", "251231120000Z"])
-def test_on_which_day_it_was_proposed_makes_no_other_proposal(valid_from: str) -> None:
+def test_trust_proposal_from_a_recent_day_is_reused(valid_from: str) -> None:
     some_day = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("j"), valid_from), by=OTHER)
     assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(some_day)))
 
 
-def test_another_proposal_of_a_member_is_no_reason_to_wait() -> None:
+def test_unrelated_proposal_does_not_delay_a_replacement() -> None:
     other = is_open(remove_node(node_id("b")), by=OTHER)
     assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(other))) == REPLACED
 
 
-def test_what_is_not_right_any_more_is_withdrawn_first() -> None:
+def test_outdated_proposal_is_withdrawn_first() -> None:
     outdated = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("x"), ""), votes=[OTHER])
     [message] = signed(context_with([*DEAD, JOINER], without_minority(), consortium(outdated)))
     assert isinstance(message, Withdraw)
@@ -405,7 +405,7 @@ def test_what_is_not_right_any_more_is_withdrawn_first() -> None:
 
 @pytest.mark.parametrize("votes", [[], [OTHER]])
 @pytest.mark.parametrize("silent", ["j", "b"])
-def test_what_is_open_stays_while_a_node_is_silent_for_a_moment(silent: str, votes: list[str]) -> None:
+def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str, votes: list[str]) -> None:
     five = [*DEAD, record("d"), record("e"), JOINER]
     rows = {**ROWS, "d": "Trusted", "e": "Trusted"}
     said = {**quorum("a", "b", "d", "e", members="abcde", rows=rows), "j": pending("j")}
@@ -421,14 +421,14 @@ def test_what_is_open_stays_while_a_node_is_silent_for_a_moment(silent: str, vot
     assert ctx.status.operator_member.proposal is not None
 
 
-def test_what_would_trust_a_joiner_that_has_ended_does_not() -> None:
+def test_proposal_to_trust_a_terminated_joiner_is_withdrawn() -> None:
     gone = record("j", join_target="a", ended=end())
     both = is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER])
     [message] = signed(context_with([*DEAD, gone], without_minority(), consortium(both)))
     assert isinstance(message, Withdraw)
 
 
-def test_what_nobody_has_voted_for_makes_way_for_what_says_more() -> None:
+def test_incomplete_proposal_is_withdrawn_only_if_it_has_no_ballots() -> None:
     less = is_open(remove_node(node_id("c")))
     assert isinstance(signed(context_with([*DEAD, JOINER], without_minority(), consortium(less)))[0], Withdraw)
     voted = is_open(remove_node(node_id("c")), votes=[OTHER])
@@ -439,31 +439,31 @@ def test_what_nobody_has_voted_for_makes_way_for_what_says_more() -> None:
     assert ctx.status.operator_member.proposal.id == voted.proposal_id
 
 
-def test_what_the_operator_would_never_propose_is_left_to_whoever_did() -> None:
+def test_proposals_that_the_operator_did_not_create_are_not_withdrawn() -> None:
     theirs = is_open(set_recovery_threshold(2))
     assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(theirs))) == REPLACED
     others = is_open(remove_node(node_id("b")), by=OTHER)
     assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"}), consortium(others)))
 
 
-def test_what_is_not_known_to_be_absent_is_not_proposed() -> None:
+def test_nothing_is_proposed_if_the_governance_state_is_inconsistent_or_incomplete() -> None:
     later = replace(consortium(), service_status="WaitingForRecoveryShares")
     assert not signed(context_with([*DEAD, JOINER], without_minority(), later))
     partly = replace(consortium(), problem="no answer from /gov/members/proposals")
     assert not signed(context_with([*DEAD, JOINER], without_minority(), partly))
 
 
-# How often
+# Retries and backoff
 
 
 def after_a_crash(ctx: Draft, seconds: float, governance: GovernanceState | None = None, **key: Any) -> Draft:
-    """A pass of another operator, which has nothing but the status that was written."""
+    """Reconcile as a restarted operator that has only the stored status."""
     kept = NetworkStatus.model_validate_json(ctx.status.model_dump_json(by_alias=True))
     observed: dict[str, Any] = {"after": seconds, "operator_member": replace(KEY, **key)}
     return context_with([], without_minority(), governance, before=kept, **observed)
 
 
-def test_a_message_that_may_have_been_sent_is_signed_again_only_after_a_while() -> None:
+def test_possibly_sent_message_is_signed_again_with_backoff() -> None:
     first = context_with([*DEAD, JOINER], without_minority())
     assert not signed(after_a_crash(first, 4))
     again = after_a_crash(first, 5)
@@ -472,7 +472,7 @@ def test_a_message_that_may_have_been_sent_is_signed_again_only_after_a_while() 
     assert signed(after_a_crash(again, 15))
 
 
-def test_nor_sooner_because_the_secret_could_not_be_read_in_between() -> None:
+def test_unreadable_secret_does_not_reset_the_backoff() -> None:
     first = context_with([*DEAD, JOINER], without_minority())
     unread = after_a_crash(first, 1, member_id=None, problem=MemberReason.SECRET_UNUSABLE, detail="no answer")
     assert not usable(unread)
@@ -480,7 +480,7 @@ def test_nor_sooner_because_the_secret_could_not_be_read_in_between() -> None:
     assert signed(after_a_crash(unread, 5)) == signed(first)
 
 
-def test_what_was_refused_to_one_member_is_not_held_against_another() -> None:
+def test_rejection_is_cleared_when_the_operator_member_changes() -> None:
     first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     refused = after_a_crash(first, 1, refused={sent.token: "403 not allowed"})
@@ -497,7 +497,7 @@ def test_a_message_that_arrived_is_not_signed_again() -> None:
     assert not signed(after_a_crash(first, 3600, consortium(is_open(*sent.actions))))
 
 
-def test_one_message_is_followed_by_another_only_after_a_breath() -> None:
+def test_different_message_is_signed_only_after_one_second() -> None:
     first = context_with(DEAD, without_minority(joiner=False))
     known = {key: getattr(first.status, key) for key in ("configuration", "quorum", "operator_member")}
     kept = status(*DEAD, JOINER, **known)
@@ -505,7 +505,7 @@ def test_one_message_is_followed_by_another_only_after_a_breath() -> None:
     assert proposed(context_with([], without_minority(), before=kept, after=1)) == REPLACED
 
 
-def test_what_ccf_refuses_is_told_in_its_words_and_left_to_the_members_until_it_is_taken() -> None:
+def test_rejection_by_ccf_is_reported_and_marks_the_member_unusable_until_a_retry_succeeds() -> None:
     first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     refused = after_a_crash(first, 6, refused={sent.token: "400 ProposalFailedToValidate: unknown action remove_node"})
@@ -527,7 +527,7 @@ def usable(ctx: Draft) -> bool:
     return ctx.status.operator_member is not None and ctx.status.operator_member.usable
 
 
-# Who signs
+# The state of the operator member
 
 
 def test_a_member_that_has_not_acknowledged_the_state_does_so_first() -> None:
@@ -537,7 +537,7 @@ def test_a_member_that_has_not_acknowledged_the_state_does_so_first() -> None:
     assert not usable(ctx)
 
 
-def test_it_acknowledges_a_service_that_is_yet_to_be_opened() -> None:
+def test_operator_member_acknowledges_the_state_before_the_first_opening() -> None:
     of = status(*ABC, configuration=configuration("a", "b", "c"), quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     of.service.opened_at = None
     opening = consortium(status="Accepted", service="Opening")
@@ -559,7 +559,9 @@ FORBIDDEN = OperatorMemberView("bank-operator", problem=MemberReason.SECRET_FORB
         ({}, MemberReason.USABLE),
     ],
 )
-def test_how_the_member_stands(observed: dict[str, Any], reason: MemberReason) -> None:
+def test_operator_member_reports_its_state_and_proposes_only_if_usable(
+    observed: dict[str, Any], reason: MemberReason
+) -> None:
     ctx = context_with([*DEAD, JOINER], without_minority(), **observed)
     how = member_standing(ctx)
     assert how is not None
@@ -569,14 +571,14 @@ def test_how_the_member_stands(observed: dict[str, Any], reason: MemberReason) -
     assert any(isinstance(effect, Propose) for effect in ctx.effects) is (reason is MemberReason.USABLE)
 
 
-def test_without_a_member_nothing_is_signed_or_said() -> None:
+def test_nothing_is_signed_or_reported_without_an_operator_member() -> None:
     ctx = context_with([*DEAD, JOINER], without_minority(), operator_member=None)
     assert not signed(ctx)
     assert ctx.status.operator_member is None
     assert member_standing(ctx) is None
 
 
-def test_a_pass_that_could_not_ask_leaves_what_was_known() -> None:
+def test_failed_governance_query_keeps_the_status_of_the_same_member() -> None:
     voting = consortium(is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER]))
     first = context_with([*DEAD, JOINER], without_minority(), voting)
     assert first.status.operator_member is not None
@@ -603,8 +605,10 @@ def recovering(
     expires_at: datetime | None = None,
     **fields: Any,
 ) -> Draft:
-    """A recovered network that waits for its members; `expires_at`: when the certificates of its nodes run out;
-    `fields` are of the attempt."""
+    """Reconcile a recovered network that waits for its members.
+
+    `expires_at` is the expiry of its node certificates. `fields` apply to the attempt.
+    """
     known: dict[str, Any] = {"winner": chosen_node("a"), "phase": AttemptPhase.AWAITING_MEMBERS, **fields}
     ends = {"certificate_expires_at": expires_at}
     nodes = [record("a", command=Command.RECOVER, attempt=1, **ends), record("b", attempt=1, **ends)]
@@ -646,20 +650,20 @@ def test_the_opening_of_the_winner_is_proposed_with_both_identities() -> None:
         "not the winner's",
     ],
 )
-def test_it_is_proposed_only_where_members_may_be_asked_for_it(fields: dict[str, Any]) -> None:
+def test_opening_is_not_proposed_unless_the_winner_is_ready_for_a_vote(fields: dict[str, Any]) -> None:
     assert not signed(recovering(**fields))
 
 
 @pytest.mark.parametrize(("reason", "renewed"), [(None, [RENEWED]), ("TwoServices", [])])
 def test_certificates_are_renewed_while_shares_are_awaited(reason: str | None, renewed: list[Action]) -> None:
-    """Who would join a recovered service aborts once they have run out."""
+    """A node that joins a recovered service aborts if the certificates have expired."""
     network = configuration("a", "b").model_copy(update={"service": NEW})
     ctx = recovering(state="WaitingForRecoveryShares", reason=reason, network=network, expires_at=SOON)
     assert [action for message in signed(ctx) if isinstance(message, Propose) for action in message.actions] == renewed
 
 
 @pytest.mark.parametrize("reason", [Reason.LOSS_DOUBTED, Reason.TWO_SERVICES])
-def test_what_is_proposed_is_withdrawn_while_it_is_not_sure_that_it_should_be_opened(reason: str) -> None:
+def test_own_opening_proposal_is_withdrawn_while_the_recovery_is_in_doubt(reason: str) -> None:
     [sent] = signed(recovering())
     assert isinstance(sent, Propose)
     theirs = is_open(*sent.actions, by=OTHER, number=2)
@@ -672,7 +676,7 @@ def test_what_is_proposed_is_withdrawn_while_it_is_not_sure_that_it_should_be_op
     assert again == sent
 
 
-def test_what_was_left_open_by_the_lost_service_is_withdrawn() -> None:
+def test_open_proposal_from_the_lost_service_is_withdrawn() -> None:
     old = is_open(TRUSTED)
     [message] = signed(recovering(consortium(old)))
     assert isinstance(message, Withdraw)
@@ -687,7 +691,7 @@ def test_an_opening_with_a_certificate_that_was_renewed_since_is_replaced() -> N
     assert isinstance(message, Withdraw)
 
 
-def test_certificates_are_renewed_beside_an_opening_that_waits_for_votes() -> None:
+def test_certificates_are_renewed_while_the_opening_waits_for_votes() -> None:
     network = configuration("a", "b").model_copy(update={"service": NEW})
 
     def next_signed(*proposals: ProposalState) -> list[SignAsMember]:

@@ -44,7 +44,9 @@ HOUR = 3600
     ],
     ids=["young", "the first", "not yet", "next to nothing was written", "it is time", "of the service before"],
 )
-def test_when_a_snapshot_is_proposed(last: tuple[int, int] | None, committed: int, after: int, due: bool) -> None:
+def test_snapshot_is_due_after_the_interval_if_enough_transactions_committed(
+    last: tuple[int, int] | None, committed: int, after: int, due: bool
+) -> None:
     own = OperatorMemberStatus(usable=True)
     own.snapshot = ProposedSnapshot(at=at(last[0]), committed=f"2.{last[1]}") if last is not None else None
     mark = HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
@@ -54,7 +56,7 @@ def test_when_a_snapshot_is_proposed(last: tuple[int, int] | None, committed: in
 
 
 @pytest.mark.parametrize(("own", "due"), [(None, True), (2 * HOUR, True), (HOUR, False), (HOUR // 2, False)])
-def test_none_is_proposed_where_the_primary_makes_them_in_time(own: int | None, due: bool) -> None:
+def test_snapshot_is_not_due_if_the_primary_has_a_short_enough_interval(own: int | None, due: bool) -> None:
     leader = record("a", snapshot_interval_ms=own * 1000 if own is not None else None)
     mark = HighWaterMark(tx_id="2.500", service=OLD, seen_at=START)
     of = status(leader, operator_member=OperatorMemberStatus(usable=True), high_water_mark=mark)
@@ -62,7 +64,7 @@ def test_none_is_proposed_where_the_primary_makes_them_in_time(own: int | None, 
 
 
 @pytest.mark.parametrize(("version", "own"), [("6.0.28", None), ("7.0.0-dev5", None), ("7.0.0", 3600000)])
-def test_nodes_are_planned_with_the_interval_that_their_version_keeps(version: str, own: int | None) -> None:
+def test_node_gets_the_snapshot_interval_only_if_its_version_supports_it(version: str, own: int | None) -> None:
     ctx = context(status(), spec=spec(snapshots={"timeInterval": "1h"}, ccfVersion=version))
     assert new_node(ctx, new_volume(ctx), Command.START, ctx.node_spec).snapshot_interval_ms == own
 
@@ -72,7 +74,7 @@ def test_nodes_are_planned_with_the_interval_that_their_version_keeps(version: s
     [(None, 100, True), (99, 100, True), (None, 99, False), (100, 500, False)],
     ids=["none so far", "one before it", "the mark is behind", "once"],
 )
-def test_one_is_proposed_for_a_backup_that_awaits_transaction_100(
+def test_one_snapshot_is_due_when_a_backup_waits_for_a_committed_transaction(
     proposed_at: int | None, committed: int, due: bool
 ) -> None:
     own = OperatorMemberStatus(usable=True)
@@ -97,7 +99,7 @@ def test_one_is_proposed_for_a_backup_that_awaits_transaction_100(
     ],
     ids=["none so far", "one before it", "once", "joiners copy all", "it would be old when needed", "it is over"],
 )
-def test_one_is_proposed_for_a_rollout_that_began_after_a_minute(
+def test_one_snapshot_is_due_when_a_rollout_starts_a_node(
     phase: RolloutPhase, committed: int, proposed_after: int | None, due: bool
 ) -> None:
     own = OperatorMemberStatus(usable=True)
@@ -124,10 +126,10 @@ def test_one_is_proposed_for_a_rollout_that_began_after_a_minute(
         pytest.param("6.0.20", RolloutPhase.WAITING, None, {}, False, id="none of that version would do"),
     ],
 )
-def test_they_are_proposed_for_an_upgrade_to_7_0_however_short_the_ledger(
+def test_snapshot_is_due_for_an_upgrade_to_7_0_even_with_a_short_ledger(
     runs: str, phase: RolloutPhase, proposed_after: int | None, found: dict[str, Any], due: bool
 ) -> None:
-    """It began after 60 seconds, and the primary's volume was scrubbed after 65."""
+    """The rollout began at second 60, and the primary's volume was scrubbed at second 65."""
     last = ProposedSnapshot(at=at(proposed_after), committed="2.20") if proposed_after is not None else None
     old, new = Revision(image="old"), Revision(image="new")
     of = status(
@@ -143,7 +145,7 @@ def test_they_are_proposed_for_an_upgrade_to_7_0_however_short_the_ledger(
 
 
 def asked(of: NetworkStatus, after: float, commit: str = "2.20") -> tuple[int, NetworkStatus]:
-    """How many snapshots a pass asks of the primary, and the status that it leaves."""
+    """Return the number of snapshots that a reconcile requests from the primary, and the next status."""
     wanted = spec(snapshots={"timeInterval": "1h"})
     plan = decide(observation(of, after=after, spec=wanted, answers=quorum(*"abc", commit=commit)))
     return sum(isinstance(effect, CreateSnapshot) for effect in plan.effects), plan.status
@@ -154,7 +156,7 @@ def running(version: str, own: int | None = None) -> NetworkStatus:
     return status(*nodes, configuration=configuration(*"abc"))
 
 
-def test_without_a_member_the_primary_is_asked_once_and_again_when_more_was_written() -> None:
+def test_snapshot_is_requested_from_the_primary_once_per_interval_with_new_writes() -> None:
     assert asked(running("ccf-7.0.22"), HOUR - 1)[0] == 0
     count, after = asked(running("ccf-7.0.22"), HOUR)
     assert count == 1
@@ -165,7 +167,9 @@ def test_without_a_member_the_primary_is_asked_once_and_again_when_more_was_writ
 
 
 @pytest.mark.parametrize(("version", "own"), [("ccf-6.0.28", None), ("ccf-7.0.22", HOUR * 1000)])
-def test_no_primary_is_asked_that_cannot_be_or_makes_them_in_time(version: str, own: int | None) -> None:
+def test_snapshot_is_not_requested_if_the_primary_lacks_support_or_has_its_own_timer(
+    version: str, own: int | None
+) -> None:
     assert asked(running(version, own), HOUR)[0] == 0
 
 
@@ -173,7 +177,7 @@ MIB = 1 << 20
 
 
 def measured(committed: int, **found: Any) -> NetworkStatus:
-    """Entries of a mebibyte: a thousand were scrubbed, with a small snapshot after 990."""
+    """Return a status with 1,000 scrubbed entries of 1 MiB each, and a small snapshot at entry 990."""
     usual = {"up_to": "2.1000", "ledger_bytes": 1000 * MIB, "newest_snapshot": 990, "snapshot_bytes": MIB}
     fields = {**usual, "free_bytes": 10**6 * MIB, **found}
     check = LedgerCheck(at=START, generation=0, committed=fields["up_to"], **fields)
@@ -202,7 +206,7 @@ def measured(committed: int, **found: Any) -> NetworkStatus:
         pytest.param({"up_to": None, "ledger_bytes": 0}, None, 5000, False, id="no file is closed"),
     ],
 )
-def test_one_is_proposed_when_the_ledger_has_grown_by_many_bytes(
+def test_snapshot_is_due_when_the_ledger_has_grown_enough(
     found: dict[str, Any], proposed: int | None, committed: int, due: bool
 ) -> None:
     of = measured(committed, **found)
@@ -213,13 +217,13 @@ def test_one_is_proposed_when_the_ledger_has_grown_by_many_bytes(
 
 
 @pytest.mark.parametrize(("after", "wanted"), [(59, True), (60, False)])
-def test_a_proposal_for_growth_that_does_not_pass_by_itself_is_withdrawn(after: int, wanted: bool) -> None:
+def test_snapshot_proposal_for_ledger_growth_is_abandoned_after_a_minute(after: int, wanted: bool) -> None:
     of = measured(1054)
     of.operator_member = OperatorMemberStatus(usable=True, snapshot=ProposedSnapshot(at=START, committed="2.1054"))
     assert is_snapshot_wanted(context(of, after=after)) is wanted
 
 
-def test_without_a_member_the_primary_is_asked_once_for_growth() -> None:
+def test_ledger_growth_triggers_one_snapshot_request_without_an_operator_member() -> None:
     count, after = asked(measured(1054), 1, "2.1054")
     assert count == 1
     assert asked(after, 600, "2.1058")[0] == 0

@@ -53,13 +53,11 @@ SANDBOX = "Kubelet/FailedCreatePodSandBox: words of FailedCreatePodSandBox"
         (["FailedMount", "FailedCreatePodSandBox", "Pulling"], []),
     ],
 )
-def test_what_a_pod_that_attaches_is_told_by_events_is_in_the_way_until_a_later_one_shows_that_it_is_over(
-    events: list[str], expected: list[str]
-) -> None:
+def test_pod_failure_event_is_reported_until_a_later_event_resolves_it(events: list[str], expected: list[str]) -> None:
     assert of_pod(*(event(reason, last) for last, reason in enumerate(events))) == expected
 
 
-def test_of_events_of_one_reason_the_latest_is_told() -> None:
+def test_only_the_latest_event_for_a_reason_is_reported() -> None:
     late = EventView("FailedMount", "the latest", given.at(0), given.at(12))
     assert of_pod(late, event("FailedMount", 11)) == ["Kubelet/FailedMount: the latest"]
 
@@ -76,15 +74,15 @@ def test_of_events_of_one_reason_the_latest_is_told() -> None:
         STAGED,
     ],
 )
-def test_a_pod_that_has_come_further_or_is_past_it_is_not_told_what_was(fields: dict[str, Any]) -> None:
+def test_mount_and_sandbox_events_are_ignored_in_other_pod_states(fields: dict[str, Any]) -> None:
     assert of_pod(event("FailedMount"), event("FailedCreatePodSandBox", 11), **fields) == []
 
 
-def test_a_sandbox_that_was_lost_after_stage_had_ended_and_is_not_made_again_is_told() -> None:
+def test_sandbox_failure_after_staging_is_reported() -> None:
     assert of_pod(event("FailedCreatePodSandBox", 21), **STAGED) == [SANDBOX]
 
 
-def test_what_is_not_told_again_for_long_is_over_but_not_what_is_told_once() -> None:
+def test_mount_failure_expires_but_attach_failure_does_not() -> None:
     events = event("FailedMount", 10), event("FailedAttachVolume", 10)
     long = EVENT_EXPIRY + timedelta(seconds=10)
     assert of_pod(*events, after=long.total_seconds() - 1) == [ATTACH, MOUNT]
@@ -107,18 +105,16 @@ PROVISIONING = "Storage/ProvisioningFailed: words of ProvisioningFailed"
         (["ProvisioningSucceeded", "ProvisioningFailed"], [PROVISIONING]),
     ],
 )
-def test_what_keeps_a_claim_from_its_volume_is_told_until_a_later_event_shows_that_it_is_over(
-    events: list[str], expected: list[str]
-) -> None:
+def test_pvc_failure_event_is_reported_until_a_later_event_resolves_it(events: list[str], expected: list[str]) -> None:
     assert sorted(of_claim(*(event(reason, last) for last, reason in enumerate(events)))) == sorted(expected)
 
 
 @pytest.mark.parametrize("fields", [{"phase": "Bound"}, {"phase": "Lost"}, {"deleting": True}])
-def test_a_claim_that_does_not_wait_for_a_volume_is_not_told_what_was(fields: dict[str, Any]) -> None:
+def test_events_are_ignored_for_a_pvc_that_is_not_waiting_for_a_volume(fields: dict[str, Any]) -> None:
     assert of_claim(event("ProvisioningFailed"), **fields) == []
 
 
-def test_a_provisioner_may_take_its_time() -> None:
+def test_external_provisioning_is_reported_only_after_a_delay() -> None:
     external = event("ExternalProvisioning", last=40, first=10)
     soon = 10 + REPORT_DELAY.total_seconds()
     assert of_claim(external, after=soon - 1) == []
@@ -126,7 +122,7 @@ def test_a_provisioner_may_take_its_time() -> None:
 
 
 @pytest.mark.parametrize(("after", "reasons"), [(15, []), (30, ["FailedMount"])])
-def test_a_kubelet_that_was_faster_than_its_authorizer_is_given_time(after: int, reasons: list[str]) -> None:
+def test_mount_failure_from_a_lagging_authorizer_is_reported_only_after_a_delay(after: int, reasons: list[str]) -> None:
     attaching = given.pod("a", stage=ContainerView(), ccf=ContainerView(), ip=None, phase="Pending")
     events = [EventView("FailedMount", "not authorized", given.START, given.START, awaits_authorizer=True)]
     assert [one.reason for one in pod_problems(attaching, events, given.at(after))] == reasons

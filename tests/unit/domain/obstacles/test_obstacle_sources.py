@@ -42,7 +42,7 @@ def pods(**fields: Any) -> dict[str, PodView]:
     return {"a": given.pod("a", **fields)}
 
 
-def test_where_all_is_well_nobody_says_anything() -> None:
+def test_healthy_network_has_no_obstacles() -> None:
     assert said(given.status(given.record("a"))) == []
 
 
@@ -72,7 +72,7 @@ def test_where_all_is_well_nobody_says_anything() -> None:
     ],
     ids=["image", "config", "initializing", "creating", "sidecar", "scanner", "deleting", "other owner"],
 )
-def test_the_scheduler_and_kubelets_are_heard(
+def test_container_errors_of_active_owned_pods_are_obstacles(
     pod: dict[str, Any], expected: list[str], data: list[str], wording
 ) -> None:
     of = given.status(given.record("a"))
@@ -83,14 +83,14 @@ def test_the_scheduler_and_kubelets_are_heard(
         assert text == wording
 
 
-def test_a_pod_without_a_machine_is_in_the_way_after_ten_seconds() -> None:
+def test_unschedulable_pod_is_an_obstacle_after_ten_seconds() -> None:
     unplaced = pods(unschedulable="0/3 nodes", created_at=given.at(0))
     assert said(given.status(given.record("a")), pods=unplaced, after=9) == []
     assert said(given.status(given.record("a")), pods=unplaced, after=10) == ["Scheduler/Pod a/Unschedulable"]
     assert message(given.status(given.record("a")), pods=unplaced, after=10) == "0/3 nodes"
 
 
-def test_of_a_pod_whose_volume_is_on_a_cordoned_machine_that_is_named(wording) -> None:
+def test_obstacle_names_the_cordoned_host_that_has_the_pods_volume(wording) -> None:
     unplaced = pods(unschedulable="0/3 nodes", machine=None, created_at=given.at(-60), labels={VOLUME: "v-a"})
     of = given.status(given.record("a"), volumes=[given.volume("v-a", machine="m1")])
     cordoned = {"m1": given.machine(cordoned=True)}
@@ -106,7 +106,7 @@ def words(reason: str) -> tuple[EventView, ...]:
     return (EventView(reason, f"words of {reason}", given.START, given.START),)
 
 
-def test_what_events_alone_tell_is_in_the_way_of_pods_and_claims_that_are_wanted() -> None:
+def test_events_are_obstacles_only_for_pending_pods_and_pvcs_of_the_network() -> None:
     attaching = pods(stage=ContainerView(), ccf=ContainerView(), ip=None, phase="Pending")
     claims = {"v-a": given.claim("v-a", phase="Pending", volume_name=None)}
     events = {"uid-a": words("FailedMount"), "uid-v-a": words("ProvisioningFailed"), "uid-b": words("FailedMount")}
@@ -129,7 +129,7 @@ def silent(**fields: Any) -> NetworkStatus:
     return given.status(given.record("a", **{"silence": known, **fields}))
 
 
-def test_a_node_that_runs_and_does_not_answer_is_in_the_way_after_half_a_minute(wording) -> None:
+def test_unresponsive_running_node_is_an_obstacle_after_30_seconds(wording) -> None:
     assert said(silent(), after=29) == []
     assert said(silent(), after=30) == ["Network/Pod a/TimedOut"]
     assert "10.0.0.1:8443" in message(silent(), after=30)
@@ -138,14 +138,14 @@ def test_a_node_that_runs_and_does_not_answer_is_in_the_way_after_half_a_minute(
     assert said(silent(ended=given.end()), after=30) == []
 
 
-def test_a_joiner_that_nobody_has_heard_of_is_in_the_way(wording) -> None:
+def test_unregistered_joiner_is_an_obstacle(wording) -> None:
     joiner = given.record("j", join_target="a", join_address="a.nodes:8080", unregistered_since=given.at(0))
     names = NamesView({"a.nodes": Resolution.UNKNOWN})
     assert said(given.status(joiner), after=30, names=names) == ["Network/Pod j/NotHeardOf"]
     assert message(given.status(joiner), after=30, names=names) == wording
 
 
-def test_of_a_node_that_is_given_up_nothing_is_in_the_way() -> None:
+def test_stopped_node_has_no_obstacles() -> None:
     assert said(given.status(given.record("a", stop="NotNeeded")), pods=pods(ccf=WAITS)) == []
 
 
@@ -153,7 +153,7 @@ ABORTED = Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=given.STAR
 ABORT = "CCF/Pod a/Aborted"
 
 
-def test_the_last_words_of_a_first_node_stand_until_there_is_a_service(wording) -> None:
+def test_crash_of_the_first_node_is_reported_until_a_service_exists(wording) -> None:
     first = given.record("a", command=Command.START, ended=ABORTED)
     unborn = given.status(first, service=given.service(public_key=None, opened_at=None))
     assert said(unborn) == [ABORT]
@@ -169,7 +169,7 @@ def test_the_last_words_of_a_first_node_stand_until_there_is_a_service(wording) 
     assert said(given.status(first)) == []
 
 
-def test_the_last_words_of_a_joiner_stand_until_one_has_joined() -> None:
+def test_crash_message_of_a_failed_joiner_is_reported() -> None:
     failed = JoinFailures(
         count=1,
         last_at=given.START,
@@ -182,7 +182,7 @@ def test_the_last_words_of_a_joiner_stand_until_one_has_joined() -> None:
     assert said(given.status(join_failures=failed.model_copy(update={"said": None}))) == []
 
 
-def test_the_last_words_of_a_candidate_stand_until_there_is_a_winner() -> None:
+def test_crash_of_a_candidate_is_reported_until_a_winner_is_chosen() -> None:
     damaged = given.candidate("x", node="a", result=CandidateResult.DAMAGED)
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ABORTED)
     recovering = given.status(recorded, attempt=given.attempt(damaged))
@@ -191,7 +191,7 @@ def test_the_last_words_of_a_candidate_stand_until_there_is_a_winner() -> None:
     assert said(given.status(recorded, attempt=given.attempt(damaged, winner=given.chosen_node("b")))) == []
 
 
-def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way(wording) -> None:
+def test_injected_init_container_that_does_not_finish_is_an_obstacle(wording) -> None:
     mesh = ContainerView(running=True, started_at=given.START)
     waits = ContainerView(waiting_reason="PodInitializing")
     of = given.status(given.record("a"))
@@ -208,7 +208,7 @@ def test_a_container_that_was_put_before_ours_and_does_not_end_is_in_the_way(wor
     assert [one.message for one in find_obstacles(find)] == wording
 
 
-def test_what_keeps_a_pod_from_being_ready_is_in_the_way_of_a_node_that_answers(wording) -> None:
+def test_unready_pod_of_a_serving_node_is_an_obstacle_after_30_seconds(wording) -> None:
     why = NotReady("ContainersNotReady", "containers with unready status: [mesh]", given.START)
     of, heard = given.status(given.record("a", serving=True)), given.quorum("a")
 
@@ -225,7 +225,7 @@ def test_what_keeps_a_pod_from_being_ready_is_in_the_way_of_a_node_that_answers(
     assert said(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=heard) == []
 
 
-def test_who_needed_more_memory_than_its_limit_is_told_until_another_has_done_its_part(wording) -> None:
+def test_oom_kill_of_a_trusted_node_joiner_or_candidate_is_an_obstacle(wording) -> None:
     def killed(name: str, **fields: Any) -> NodeRecord:
         pod = given.pod(name, ccf=given.ended_container(reason="OOMKilled"))
         ended = prove_node_termination(given.record(name), pod, {}, given.START, None)
@@ -241,7 +241,7 @@ def test_who_needed_more_memory_than_its_limit_is_told_until_another_has_done_it
     assert said(given.status(attempt=given.attempt(tried))) == ["Kubelet/PersistentVolumeClaim v-a/OOMKilled"]
 
 
-def test_a_volume_that_had_no_room_for_a_joiner_is_told_until_one_has_joined(wording) -> None:
+def test_volume_that_is_too_full_for_a_joiner_is_an_obstacle(wording) -> None:
     full = JoinFailures(count=1, last_at=given.START, node="j", message="j: 4 bytes are missing", full_volume="v-j")
     of = given.status(given.record("a"), join_failures=full)
     assert said(of) == ["Storage/PersistentVolumeClaim v-j/VolumeTooFull"]
@@ -251,7 +251,7 @@ def test_a_volume_that_had_no_room_for_a_joiner_is_told_until_one_has_joined(wor
     assert said(given.status(given.record("a"))) == []
 
 
-def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_them(wording) -> None:
+def test_full_candidate_volume_is_reported_once_with_the_missing_bytes_if_known(wording) -> None:
     ended = Ended(at=given.START, evidence=TerminationEvidence.CONTAINER_TERMINATED, exit_code=ExitCode.NO_ROOM)
     ended.never_ran = NeverRan.STAGE_FAILED
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ended)
@@ -269,7 +269,7 @@ def test_a_candidate_that_lacked_room_is_told_once_with_the_bytes_where_it_says_
         assert message(lacking(missing)) == wording
 
 
-def test_a_namespace_that_goes_is_in_the_way_of_a_network_that_is_to_stay(wording) -> None:
+def test_terminating_namespace_is_an_obstacle_unless_the_network_is_being_deleted(wording) -> None:
     assert said(given.status(), namespace_terminating=True) == ["APIServer/Namespace default/NamespaceTerminating"]
     assert message(given.status(), namespace_terminating=True) == wording
     assert said(given.status(), namespace_terminating=True, deleting=True) == []

@@ -57,7 +57,7 @@ def alerting_domains(network):
         ("a1 a2 _1", "", {}, True, False, "TooFewZones", ""),
     ],
 )
-def test_survival_reason_and_alert(used, free, spec, host, zone, reason, alerts):
+def test_placement_determines_failure_tolerance_reason_and_alerts(used, free, spec, host, zone, reason, alerts):
     network = placed(used, free, spec=spec)
     report_survival(network)
     assert (network.status.placement.survives_host_loss, network.status.placement.survives_zone_loss) == (host, zone)
@@ -97,7 +97,7 @@ def test_nothing_is_reported_while_the_service_is_not_running(status):
     assert not [one for one in measure(network) if "domain" in one.labels]
 
 
-def test_messages(wording):
+def test_placement_messages_match_the_golden_file(wording):
     failure = RebalanceFailure(count=1, at=at(0), message="The pod could not be scheduled.", circumstances="")
     move = NodeMove(node="q", domain="Zone", started_at=at(0))
     networks = [

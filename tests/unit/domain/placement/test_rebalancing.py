@@ -49,7 +49,7 @@ def joiner(host=None, **fields):
         (True, {"replace": ["r"]}, False),
     ],
 )
-def test_who_allows_a_move(is_new, rollout, moves):
+def test_move_begins_only_if_the_rollout_settings_allow_it(is_new, rollout, moves):
     assert (after(PlacementStatus(rebalances_by_default=is_new), rollout=rollout).move is not None) == moves
 
 
@@ -65,7 +65,7 @@ def test_who_allows_a_move(is_new, rollout, moves):
         ("a1 a2", "b1", None),
     ],
 )
-def test_a_backup_moves_only_if_the_network_can_survive_more(used, free, move):
+def test_non_primary_node_moves_only_if_that_improves_failure_tolerance(used, free, move):
     found = after(NEW_NETWORK, used, free).move
     assert (found and (found.node, found.domain)) == move
 
@@ -114,7 +114,7 @@ def test_a_move_starts_a_rollout_for_one_node():
         ({"spec": {"nodes": 5}}, "cancelled"),
     ],
 )
-def test_a_move_in_progress(fields, outcome):
+def test_move_fails_on_a_bad_placement_and_is_cancelled_by_a_conflicting_spec(fields, outcome):
     found = after(MOVING, **fields)
     assert ("kept" if found.move else "failed" if found.failure else "cancelled") == outcome
 
@@ -132,7 +132,7 @@ def test_an_automatic_retry_needs_a_change_and_a_delay():
     assert after(failed, rollout={"rebalanceRequestedAt": "1"}, after=1).move is not None
 
 
-def test_a_zone_that_comes_and_goes_causes_a_limited_number_of_moves():
+def test_flapping_zone_causes_a_limited_number_of_moves():
     placement, moves = NEW_NETWORK, 0
     for hour in range(2, 40, 2):
         placement = after(placement, after=hour * HOUR)

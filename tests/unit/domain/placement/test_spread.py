@@ -10,7 +10,7 @@ from ccf_operator.domain.placement.spread import best_spread, critical_domains, 
 @pytest.mark.parametrize(
     ("zones", "critical"), [("abc", ""), ("aab", "a"), ("aabc", "a"), ("aabbc", ""), ("ab", "ab"), ("a", "a")]
 )
-def test_domains_whose_loss_loses_the_quorum(zones, critical):
+def test_domain_is_critical_if_its_loss_breaks_the_quorum(zones, critical):
     assert critical_domains(nodes_per_domain(zones), len(zones)) == list(critical)
 
 
@@ -24,5 +24,5 @@ def test_domains_whose_loss_loses_the_quorum(zones, critical):
         (3, "a", "", (1,)),
     ],
 )
-def test_the_best_spread(nodes, room, placed, expected):
+def test_best_spread_is_as_even_as_the_capacity_allows(nodes, room, placed, expected):
     assert crowding(best_spread(nodes, nodes_per_domain(room), nodes_per_domain(placed))) == expected

@@ -1,4 +1,4 @@
-"""Where a person must act there is a remedy: the status names it, and it opens."""
+"""In every state that needs an administrator, the status suggests a remedy that works."""
 
 from __future__ import annotations
 
@@ -193,7 +193,7 @@ def doubted() -> Observation:
 
 
 def doubted_while_a_volume_is_fenced() -> Observation:
-    """One has ended, another was wrongly said to be gone and is back, and the third was rejected by its kubelet."""
+    """One node has terminated, one was wrongly declared lost and is back, and one was rejected by its kubelet."""
     over = pod("b", ccf=ContainerView(), stage=ContainerView(), phase="Failed", reason="NodeAffinity")
     known = status(
         record("a", ended=end()),
@@ -241,9 +241,9 @@ PLACES: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     rollout_stopped: (Reason.ROLLOUT_STOPPED, set()),
     two_services: (Reason.TWO_SERVICES, {Action.APPROVE, Action.ABORT}),
 }
-"""How each state comes about, and what can be decided there."""
+"""Maps the builder of each state to the expected reason and the decisions that the status offers."""
 WORDS_ONLY = {Reason.NAME_TAKEN}
-"""Where no command can be named, for only people know what they want of somebody else's objects."""
+"""Reasons that need no command, because only an administrator can decide what to do with another owner's objects."""
 
 
 def decisions_in(text: str) -> Iterator[CCFRecoveryDecisionSpec]:
@@ -251,13 +251,13 @@ def decisions_in(text: str) -> Iterator[CCFRecoveryDecisionSpec]:
         yield CCFRecoveryDecisionSpec.model_validate(json.loads(made)["spec"])
 
 
-def test_every_state_in_which_a_person_must_act_is_looked_at_here() -> None:
+def test_scenarios_cover_every_reason_that_needs_an_administrator() -> None:
     looked_at = {reason for reason, _ in PLACES.values()}
     assert {meaning.reason for meaning in MEANINGS if meaning.health is Health.PERSON} <= looked_at
 
 
 @pytest.mark.parametrize("place", PLACES)
-def test_the_command_is_named_and_works(place: Callable[[], Observation]) -> None:
+def test_next_step_contains_valid_commands_and_decisions_that_apply(place: Callable[[], Observation]) -> None:
     reason, actions = PLACES[place]
     observed = place()
     told = decide(observed).status

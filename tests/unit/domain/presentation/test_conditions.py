@@ -27,7 +27,7 @@ def state(of: NetworkStatus, kind: str, **observed: Any) -> str:
     return conditions(of, **observed)[kind].status
 
 
-def test_all_are_there_with_the_generation_they_are_about() -> None:
+def test_every_condition_has_a_reason_and_the_observed_generation() -> None:
     found = conditions(running())
     assert set(found) == {
         "Ready",
@@ -53,7 +53,7 @@ def test_all_are_there_with_the_generation_they_are_about() -> None:
 
 
 def ledgers(of: Configuration | None = None, **checks: dict[str, Any] | None) -> Condition:
-    """The condition where the volumes of the nodes a, b and c were checked so; None: not yet."""
+    """Return LedgersIntact for these check results of the nodes a, b and c. None means not checked yet."""
     nodes = [record(name, serving=True, joined_at=at(0)) for name in "abc"]
     known = {name: LedgerCheck(at=at(0), generation=0, **{"up_to": "2.5", **(it or {})}) for name, it in checks.items()}
     volumes = [volume(f"v-{name}", check=known[name] if checks[name] is not None else None) for name in checks]
@@ -61,7 +61,7 @@ def ledgers(of: Configuration | None = None, **checks: dict[str, Any] | None) ->
     return conditions(running(nodes=nodes, volumes=volumes, configuration=configured))["LedgersIntact"]
 
 
-def test_ledgers_are_intact_once_all_were_read() -> None:
+def test_ledgers_are_intact_only_after_all_are_verified() -> None:
     assert ledgers(a={}, b={}, c={}).status == "True"
     assert ledgers(a={}, b={}, c=None).reason == "NotVerifiedYet"
     found = ledgers(a={}, b={"problem": "PermissionError"}, c={})
@@ -73,7 +73,7 @@ def test_ledgers_are_intact_once_all_were_read() -> None:
     [{"accessMode": "ReadWriteOncePod"}, {"scrubInterval": "0s"}],
     ids=["exclusive volume", "scrubbing off"],
 )
-def test_what_nobody_reads_any_more_passes_neither_for_intact_nor_for_roomy(storage: dict[str, str], wording) -> None:
+def test_ledger_and_disk_conditions_are_unknown_without_scrubbing(storage: dict[str, str], wording) -> None:
     once = LedgerCheck.model_validate({"at": at(0), "generation": 0, "upTo": "2.5", "freeBytes": 9, "sizeBytes": 10})
     network = running(nodes=[record("a", serving=True)], volumes=[volume("v-a", check=once)])
     found = conditions(network, spec=spec(storage=storage))
@@ -82,7 +82,7 @@ def test_what_nobody_reads_any_more_passes_neither_for_intact_nor_for_roomy(stor
         assert found[kind].message == wording
 
 
-def test_a_node_with_a_damaged_ledger_is_ended_only_where_the_others_have_it_whole() -> None:
+def test_deleting_a_damaged_node_is_advised_only_if_an_intact_copy_and_a_quorum_remain() -> None:
     damaged = {"damage": "ledger_1-9.committed: …"}
     told = ledgers(a=damaged, b={}, c=None)
     assert told.status == "False"
@@ -94,7 +94,7 @@ def test_a_node_with_a_damaged_ledger_is_ended_only_where_the_others_have_it_who
     assert "delete pod" not in ledgers(a=damaged, b=damaged, c=damaged).message
 
 
-def test_ready_is_when_all_nodes_serve() -> None:
+def test_ready_requires_all_nodes_to_serve() -> None:
     assert state(running(), "Ready") == "True"
     assert state(running(serving=2), "Ready") == "False"
     assert conditions(running(serving=2))["Ready"].reason == "NodesMissing"
@@ -111,11 +111,11 @@ def test_ready_is_when_all_nodes_serve() -> None:
         (Verdict.UNKNOWN, "Unknown"),
     ],
 )
-def test_quorum(verdict: Verdict, expected: str) -> None:
+def test_quorum_condition_follows_the_verdict(verdict: Verdict, expected: str) -> None:
     assert state(running(quorum=QuorumStatus(verdict=verdict)), "QuorumHealthy") == expected
 
 
-def test_members_are_asked_only_for_what_is_theirs() -> None:
+def test_governance_required_is_true_only_for_member_actions() -> None:
     remove = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.TRUST_OR_REMOVE_NODES)
     assert state(running(required_action=remove), "GovernanceRequired") == "True"
     submit = RequiredAction(actor=Actor.MEMBERS, kind=ActionKind.SUBMIT_SHARES)
@@ -128,7 +128,7 @@ def test_members_are_asked_only_for_what_is_theirs() -> None:
     assert state(decrypting, "GovernanceRequired") == "False"
 
 
-def test_recoverable_takes_the_claim_of_every_member() -> None:
+def test_recoverable_requires_the_pvc_of_every_trusted_node() -> None:
     assert state(running(), "Recoverable") == "True"
     claims = {f"v-{n}": claim(f"v-{n}") for n in "abc"}
     assert state(running(), "Recoverable", claims={**claims, "v-c": claim("v-c", uid="another")}) == "False"
@@ -137,19 +137,19 @@ def test_recoverable_takes_the_claim_of_every_member() -> None:
     assert state(running(service=ServiceStatus()), "Recoverable") == "False"
 
 
-def test_volumes_that_die_with_their_claims_are_a_warning() -> None:
+def test_reclaim_policy_delete_is_reported_as_a_warning() -> None:
     claims = {f"v-{n}": claim(f"v-{n}", reclaim_policy="Delete") for n in "abc"}
     found = conditions(running(), claims=claims)["Recoverable"]
     assert (found.status, found.reason) == ("True", "VolumesDieWithClaims")
 
 
-def test_a_changed_identity_and_a_recovery_under_way_show() -> None:
+def test_identity_change_and_recovery_set_their_conditions() -> None:
     assert state(running(), "ServiceIdentityChanged") == "False"
     assert state(running(service=service(previous_certificate="PEM")), "ServiceIdentityChanged") == "True"
     assert state(running(attempt=attempt()), "RecoveryInProgress") == "True"
 
 
-def test_a_condition_moves_only_when_its_status_does() -> None:
+def test_transition_time_changes_only_with_the_condition_status() -> None:
     first = running()
     first.conditions = updated_conditions(context(first), None)
     later = updated_conditions(context(first.model_copy(update={"message": "another word"}), after=60), None)

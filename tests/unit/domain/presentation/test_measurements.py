@@ -12,7 +12,7 @@ from unit.domain.world import World
 
 
 def shown(world: World) -> dict[str, float]:
-    """Samples by metric and labels, as a query would name them."""
+    """Return the sample values, keyed by their PromQL selector."""
     found = {}
     for one in measure(ReadOnlyContext(world.observe(), world.status)):
         labels = ",".join(f'{name}="{value}"' for name, value in one.labels.items())
@@ -20,7 +20,7 @@ def shown(world: World) -> dict[str, float]:
     return found
 
 
-def test_a_running_network_of_three_may_lose_one_machine() -> None:
+def test_metrics_describe_a_healthy_three_node_network() -> None:
     world = World().running()
     committed = world.write(3)
     world.settle()
@@ -34,7 +34,7 @@ def test_a_running_network_of_three_may_lose_one_machine() -> None:
     assert "ccf_recovery_phase" not in {name.partition("{")[0] for name in found}
 
 
-def test_a_volume_that_is_gone_is_tolerated_no_more() -> None:
+def test_each_deleted_pvc_lowers_the_tolerated_volume_losses() -> None:
     world = World().running()
     first, second, _ = (pod.volume for pod in world.pods.values())
     del world.claims[first]
@@ -43,7 +43,7 @@ def test_a_volume_that_is_gone_is_tolerated_no_more() -> None:
     assert shown(world)["ccf_network_tolerated_volume_losses"] == -1
 
 
-def test_a_recovery_shows_its_step_and_its_candidates() -> None:
+def test_recovery_metrics_report_the_phase_and_the_candidates() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
@@ -54,7 +54,7 @@ def test_a_recovery_shows_its_step_and_its_candidates() -> None:
     assert "ccf_network_tolerated_volume_losses" not in found
 
 
-def test_every_metric_is_on_the_list() -> None:
+def test_measured_metrics_match_the_declared_metrics() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.write()
     world.settle()
@@ -65,11 +65,11 @@ def test_every_metric_is_on_the_list() -> None:
     world.settle()
     assert 'ccf_network_approval_timestamp_seconds{by="Decision"}' in shown(world)
     measured = {name.partition("{")[0] for name in running | set(shown(world))}
-    expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume has been read there
+    expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume was scrubbed
     assert measured == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"
 
 
-def test_a_node_that_commits_less_than_others_lags_behind() -> None:
+def test_commit_lag_measures_the_slowest_node() -> None:
     world = World().running()
     world.write(3)
     world.settle()
@@ -83,7 +83,7 @@ def test_a_node_that_commits_less_than_others_lags_behind() -> None:
     assert {one.metric: one.value for one in samples}["ccf_network_commit_lag"] == 2
 
 
-def test_room_is_shown_of_the_volumes_that_nodes_have() -> None:
+def test_free_space_is_reported_only_for_volumes_in_use() -> None:
     world = World().running()
     check = LedgerCheck(at=world.now, generation=0, free_bytes=20, size_bytes=80, ledger_bytes=50)
     used, *_ = world.status.volumes
@@ -93,7 +93,7 @@ def test_room_is_shown_of_the_volumes_that_nodes_have() -> None:
     assert found == {f'ccf_volume_available_bytes{{persistentvolumeclaim="{used.name}"}}': 20}
 
 
-def test_members_are_awaited_since_they_were_asked() -> None:
+def test_members_awaited_timestamp_appears_when_a_recovery_waits_for_members() -> None:
     world = World().running()
     assert "ccf_network_members_awaited_since_timestamp_seconds" not in shown(world)
     world.kill(*world.living())

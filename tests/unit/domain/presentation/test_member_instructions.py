@@ -34,7 +34,7 @@ def opening(*voted: str, missing: tuple[str, ...] = ()) -> ProposalStatus:
     )
 
 
-def test_nothing_is_claimed_of_members_who_were_not_asked_about(wording) -> None:
+def test_instructions_are_generic_if_the_governance_state_is_unknown(wording) -> None:
     assert proposals_so_far(None) == ""
     assert shares_so_far(None) == ""
     said = optional(*how_to_open(COMMANDS, None, "IDENTITY")).next_step
@@ -45,7 +45,7 @@ def test_nothing_is_claimed_of_members_who_were_not_asked_about(wording) -> None
     assert said == wording
 
 
-def test_who_is_not_active_comes_first(wording) -> None:
+def test_inactive_members_are_instructed_to_acknowledge_first(wording) -> None:
     progress = proposals_so_far(known(late=("carol",)))
     assert "carol" in progress
     assert progress == wording
@@ -56,7 +56,7 @@ def test_who_is_not_active_comes_first(wording) -> None:
     assert said == wording
 
 
-def test_an_open_proposal_is_voted_for_by_those_who_have_not(wording) -> None:
+def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:
     governance = known(opening("alice", missing=("bob", "carol")))
     progress = proposals_so_far(governance)
     assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
@@ -67,25 +67,25 @@ def test_an_open_proposal_is_voted_for_by_those_who_have_not(wording) -> None:
     assert said == wording
 
 
-def test_one_that_nobody_has_voted_for(wording) -> None:
+def test_message_for_a_proposal_without_ballots_matches_the_golden_file(wording) -> None:
     assert proposals_so_far(known(opening(missing=("alice",)))) == wording
 
 
-def test_a_proposal_to_do_something_else_opens_nothing(wording) -> None:
+def test_unrelated_proposal_does_not_change_the_opening_instructions(wording) -> None:
     other = opening("alice").model_copy(update={"opens": False})
     assert proposals_so_far(known(other)) == proposals_so_far(known())
     assert how_to_open(COMMANDS, known(other), "IDENTITY") == how_to_open(COMMANDS, known(), "IDENTITY")
     assert proposals_so_far(known(other)) == wording
 
 
-def test_one_that_all_have_voted_on_is_withdrawn_by_its_proposer(wording) -> None:
+def test_proposer_is_instructed_to_withdraw_a_proposal_still_open_after_all_ballots(wording) -> None:
     said = optional(*how_to_open(COMMANDS, known(opening("alice", "bob", "carol")), "IDENTITY")).next_step
     assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
     assert "alice" in said
     assert said == wording
 
 
-def test_shares_are_told_as_what_they_are_a_report(wording) -> None:
+def test_share_instruction_names_only_members_who_have_not_reported_a_share(wording) -> None:
     none, one = SharesStatus(threshold=2), SharesStatus(submitted=1, threshold=2, reported_by=["bob"])
     assert shares_so_far(none) == wording
     assert "bob" in shares_so_far(one)

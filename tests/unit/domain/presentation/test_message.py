@@ -33,7 +33,7 @@ def test_a_detail_is_not_repeated() -> None:
     assert Message("A.").with_details("B. C.", "C.", "A.").problem == "A. B. C."
 
 
-def test_the_first_advice_stays() -> None:
+def test_later_advice_does_not_replace_earlier_advice() -> None:
     first, second = optional(Step("a")), for_person(ActionKind.FIX_INPUTS, Step("b"))
     assert Message("p").with_advice(None).with_advice(first).with_advice(second) == Message("p", first.steps)
 

@@ -1,4 +1,4 @@
-"""Where people are told to look at the network."""
+"""The advice for DNS and connectivity problems."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ HOST = "a.bank-nodes.default.svc.cluster.local"
 
 
 def unregistered() -> NodeRecord:
-    """A joiner that has asked for nothing since second 0."""
+    """Return a joiner that started at second 0 and has not registered with the service."""
     asks: dict[str, Any] = {"join_target": "a", "join_address": f"{HOST}:8080"}
     return record("j", started_at=at(0), unregistered_since=at(0), **asks)
 
@@ -32,7 +32,7 @@ def unregistered() -> NodeRecord:
         (None, None, False),
     ],
 )
-def test_names_come_first_where_they_are_in_doubt(
+def test_advice_mentions_the_cluster_domain_only_if_a_name_does_not_resolve(
     resolution: Resolution | None, search: str | None, in_doubt: bool, wording
 ) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {}, search)

@@ -46,11 +46,13 @@ def told(source: ObstacleSource, reason: str, message: str, about: str = "Pod ba
         (ObstacleSource.NETWORK, "ANewReason", "10.0.0.1:8081", "Pod bank-3"),
     ],
 )
-def test_the_advice_names_what_the_message_names(source: ObstacleSource, reason: str, message: str, named: str) -> None:
+def test_advice_names_the_object_that_causes_the_obstacle(
+    source: ObstacleSource, reason: str, message: str, named: str
+) -> None:
     assert named in told(source, reason, message)
 
 
-def test_every_kind_has_one_line_that_can_be_told_whatever_its_message_says() -> None:
+def test_each_obstacle_kind_has_one_advice_that_renders_with_any_message() -> None:
     assert max(Counter((one.source, one.reason) for one in ADVICE).values()) == 1
     for one in ADVICE:
         said = told(one.source, one.reason, "{braces} and nothing known")

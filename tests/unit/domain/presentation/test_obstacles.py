@@ -32,32 +32,32 @@ def kept(*found: Obstacle, known: Sequence[Obstacle] = ()) -> list[tuple[str, st
     ]
 
 
-def test_an_obstacle_that_stands_keeps_its_time_and_has_the_last_words_of_its_source() -> None:
+def test_persistent_obstacle_keeps_its_timestamp_and_gets_the_latest_message() -> None:
     again, new = obstacle(said="and\n  again", since=9), obstacle("Pod b", said="new", since=9)
     assert kept(again, new, known=[obstacle(said="once", since=3)]) == [("Pod a", "and again", 3), ("Pod b", "new", 9)]
 
 
-def test_one_that_nobody_says_any_more_is_gone() -> None:
+def test_resolved_obstacle_is_removed() -> None:
     assert kept(known=[obstacle()]) == []
 
 
-def test_what_two_say_of_one_object_is_kept_once() -> None:
+def test_duplicate_obstacle_is_kept_once() -> None:
     assert kept(obstacle(said="first"), obstacle(said="second")) == [("Pod a", "first", 0)]
 
 
-def test_causes_come_first_and_there_is_an_end_to_them() -> None:
+def test_obstacles_are_sorted_by_source_and_capped() -> None:
     many = [obstacle(f"Pod {number:02}") for number in range(40)]
     found = tracking.updated_obstacles([], [*many, obstacle("Pod z", SCHEDULER), obstacle("Pod z", API)])
     assert [one.source for one in found[:3]] == [API, SCHEDULER, KUBELET]
     assert len(found) == tracking.KEPT
 
 
-def test_words_are_cut() -> None:
+def test_long_message_is_truncated() -> None:
     assert len(tracking.shorten("x" * 9000)) == tracking.LONGEST_MESSAGE
 
 
 @pytest.mark.parametrize("message", ["it starts", ""], ids=["appended", "alone"])
-def test_a_message_has_what_is_in_the_way(message: str, wording) -> None:
+def test_obstacles_are_appended_to_the_message(message: str, wording) -> None:
     told = obstacles.add_obstacles(message, [obstacle()])
     assert told.startswith(message)
     assert obstacles.describe_obstacles([obstacle()]) in told
@@ -70,7 +70,7 @@ def test_a_message_is_unchanged_without_a_new_obstacle() -> None:
     assert obstacles.add_obstacles(message, [obstacle(said="no such image")]) == message
 
 
-def test_the_same_words_about_several_objects_are_said_once_and_many_are_counted(wording) -> None:
+def test_identical_obstacles_are_grouped_and_the_rest_are_counted(wording) -> None:
     standing = [obstacle("Pod a"), obstacle("Pod b"), obstacle("Pod c"), obstacle(said="x"), obstacle(said="y")]
     described = obstacles.describe_obstacles(standing)
     assert described.count("FailedMount") == 2
@@ -78,7 +78,7 @@ def test_the_same_words_about_several_objects_are_said_once_and_many_are_counted
     assert described == wording
 
 
-def test_a_person_is_told_what_to_do_about_the_first() -> None:
+def test_advice_addresses_the_first_obstacle() -> None:
     step = obstacles.advise_on_obstacles([obstacle(), obstacle("Pod b")], "bank")
     assert step is not None
     assert "kubectl -n bank describe pod a" in step.next_step
@@ -86,7 +86,7 @@ def test_a_person_is_told_what_to_do_about_the_first() -> None:
     assert obstacles.advise_on_obstacles([], "bank") is None
 
 
-def test_an_attempt_and_its_candidates_have_the_words() -> None:
+def test_obstacles_appear_in_the_attempt_message_and_candidate_details() -> None:
     result = given.candidate("b", result=CandidateResult.EMPTY, detail="the volume holds no ledger")
     attempt = given.attempt(given.candidate("a"), result, message="waiting")
     attempt = obstacles.attempt_with_obstacles(attempt, [obstacle("Pod r-a")])

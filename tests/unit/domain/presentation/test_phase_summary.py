@@ -65,7 +65,7 @@ def verdict(which: Verdict, **fields: Any) -> QuorumStatus:
 # Before the opening
 
 
-def test_names_taken_by_others_block() -> None:
+def test_name_conflict_blocks_a_new_network() -> None:
     taken = ("PodDisruptionBudget bank-trusted", "Service bank")
     summary = told(status(FIRST, service=service(opened_at=None, public_key=None)), name_taken=taken)
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "NameTaken")
@@ -74,11 +74,11 @@ def test_names_taken_by_others_block() -> None:
     assert f"kubectl annotate poddisruptionbudget/bank-trusted service/bank {mark}" in summary.next_step
 
 
-def test_names_taken_by_others_do_not_hide_how_a_service_is() -> None:
+def test_name_conflict_does_not_hide_the_state_of_an_open_service() -> None:
     assert told(status(FIRST), name_taken=("PodDisruptionBudget bank-recovery",)).reason != "NameTaken"
 
 
-def test_volumes_of_an_earlier_life_block_with_the_command_that_unblocks() -> None:
+def test_orphaned_volumes_block_and_offer_adoption_only_if_they_have_a_ledger() -> None:
     unknown = OrphanedVolume(name="v-x", uid="u", shows="holds who knows what")
     summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
@@ -90,7 +90,7 @@ def test_volumes_of_an_earlier_life_block_with_the_command_that_unblocks() -> No
     assert "Adopt" in told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[ledger]))).next_step
 
 
-def test_while_volumes_are_read_it_says_how_many_and_no_decision(wording) -> None:
+def test_no_decision_is_offered_while_orphaned_volumes_are_scanned(wording) -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
     summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
@@ -98,7 +98,7 @@ def test_while_volumes_are_read_it_says_how_many_and_no_decision(wording) -> Non
     assert "CCFRecoveryDecision" not in summary.next_step
 
 
-def test_while_a_volume_cannot_be_read_what_keeps_it_from_that_is_the_next_step() -> None:
+def test_scan_advice_is_omitted_if_the_scanned_volume_has_an_obstacle() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
     ctx = context(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
     no_room = Obstacle(
@@ -121,14 +121,14 @@ def test_while_a_volume_cannot_be_read_what_keeps_it_from_that_is_the_next_step(
     ],
     ids=["nothing planned", "planned, and cannot be made", "the last try has ended"],
 )
-def test_missing_inputs_are_told_as_long_as_they_matter(nodes: Any) -> None:
+def test_missing_inputs_are_reported_until_the_first_node_runs(nodes: Any) -> None:
     of = status(*nodes, service=ServiceStatus())
     summary = told(of, inputs=inputs("ConfigMap constitution does not exist"), claims={})
     assert (summary.phase, summary.reason) == (Phase.CREATING, "InputsMissing")
     assert "constitution" in summary.message
 
 
-def test_a_first_node_that_failed_says_how_and_names_two_commands(wording) -> None:
+def test_failed_first_node_is_reported_with_its_error_and_next_steps(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end().model_copy(update={"message": "bad threshold", "exit_code": 105})})
     summary = told(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
@@ -139,7 +139,7 @@ def test_a_first_node_that_failed_says_how_and_names_two_commands(wording) -> No
     assert "pvc" not in summary.next_step
 
 
-def test_a_first_node_that_never_started_is_told_as_tried_again() -> None:
+def test_first_node_that_never_started_is_reported_as_being_retried() -> None:
     rejected = end(TerminationEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
     summary = told(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.CREATING, "StartFailed")
@@ -147,7 +147,7 @@ def test_a_first_node_that_never_started_is_told_as_tried_again() -> None:
     assert (summary.phase, summary.reason) in {(phase, one.reason) for one in MEANINGS for phase in one.phases}
 
 
-def test_a_first_node_that_may_have_run_unseen_is_not_said_to_be_tried_again() -> None:
+def test_first_node_that_may_have_run_unobserved_blocks_the_network() -> None:
     evicted = end(TerminationEvidence.NEVER_STARTED).model_copy(
         update={"reason": "Evicted", "message": "low on memory", "exit_code": None, "unseen": True}
     )
@@ -158,7 +158,7 @@ def test_a_first_node_that_may_have_run_unseen_is_not_said_to_be_tried_again() -
     assert "delete ccf" in summary.next_step
 
 
-def test_a_first_node_that_was_ended_may_have_served_and_has_one_command(wording) -> None:
+def test_killed_first_node_blocks_with_advice_to_delete_the_network(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end()})
     summary = told(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
@@ -166,7 +166,7 @@ def test_a_first_node_that_was_ended_may_have_served_and_has_one_command(wording
     assert "delete ccf" in summary.next_step
 
 
-def test_where_several_services_may_be_meant_there_is_a_command_for_each() -> None:
+def test_one_adopt_command_is_offered_for_each_possible_service() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=key) for n, key in enumerate((OLD, NEW))]
     summary = told(
         NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=volumes, to_choose_from=["v-0", "v-1"]))
@@ -175,7 +175,7 @@ def test_where_several_services_may_be_meant_there_is_a_command_for_each() -> No
         assert f'"action": "Adopt", "volume": "{one}"' in summary.next_step
 
 
-def test_what_a_first_node_waits_for(wording) -> None:
+def test_message_reports_why_the_first_node_is_pending(wording) -> None:
     of = status(FIRST, service=ServiceStatus())
     unplaced = told(of, pods={"a": pod("a", unschedulable="no machine")}).message
     assert "no machine" in unplaced
@@ -186,7 +186,7 @@ def test_what_a_first_node_waits_for(wording) -> None:
     assert "no such image" in pulling
 
 
-def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_starting(wording) -> None:
+def test_unresponsive_first_node_or_joiner_is_reported_with_its_address(wording) -> None:
     silence = Silence(
         since=at(0), cause=UnresponsiveCause.TIMED_OUT, address="10.0.0.1:8443", words="connection timed out"
     )
@@ -204,7 +204,7 @@ def test_a_first_node_or_a_joiner_that_runs_and_does_not_answer_is_not_told_as_s
     assert summary.message == wording
 
 
-def test_joiners_that_fail_are_told_of(wording) -> None:
+def test_join_failures_appear_in_the_message(wording) -> None:
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 134)")
     of = status(FIRST.model_copy(update={"joined_at": at(0)}), service=UNOPENED, join_failures=failures)
     summary = told(of)
@@ -214,16 +214,14 @@ def test_joiners_that_fail_are_told_of(wording) -> None:
 
 
 @pytest.mark.parametrize("judged", [Verdict.LOST, Verdict.SUSPECTED])
-def test_nobody_is_told_to_delete_volumes_of_a_service_that_may_have_been_opened_unseen(
-    judged: Verdict, wording
-) -> None:
+def test_advice_never_deletes_the_pvcs_of_a_possibly_opened_service(judged: Verdict, wording) -> None:
     summary = told(status(FIRST, service=UNOPENED, quorum=verdict(judged)))
     assert "kubectl -n default delete ccf bank" in summary.next_step
     assert "pvc" not in summary.next_step
     assert summary.next_step == wording
 
 
-def test_lost_before_the_opening_is_blocked() -> None:
+def test_quorum_loss_before_the_opening_blocks_the_network() -> None:
     summary = told(status(FIRST, service=UNOPENED, quorum=verdict(Verdict.LOST)))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "LostBeforeOpen")
 
@@ -238,7 +236,7 @@ KNOWN = GovernanceStatus(
 )
 
 
-def test_who_has_voted_and_who_does_what_next_is_told_before_the_opening(wording) -> None:
+def test_ballots_and_next_steps_are_reported_before_the_opening(wording) -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
     summary = told(status(*nodes, service=UNOPENED, governance=KNOWN))
     assert all(data in summary.message for data in ("abababab", "alice", "bob"))
@@ -248,7 +246,7 @@ def test_who_has_voted_and_who_does_what_next_is_told_before_the_opening(wording
     assert "bank-service-identity" in summary.next_step, "without the plugin, too"
 
 
-def test_silence_before_the_opening_is_not_told_as_waiting_for_members() -> None:
+def test_suspected_loss_before_the_opening_is_not_reported_as_awaiting_members() -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
     assert told(status(*nodes, service=UNOPENED)).phase is Phase.AWAITING_OPEN
     of = status(*nodes, service=UNOPENED, quorum=verdict(Verdict.SUSPECTED))
@@ -258,7 +256,7 @@ def test_silence_before_the_opening_is_not_told_as_waiting_for_members() -> None
 # Open
 
 
-def test_the_commands_of_a_loss_that_nobody_recovers() -> None:
+def test_quorum_loss_without_an_attempt_blocks_only_if_recovery_is_disabled() -> None:
     of = status(record("a"), quorum=verdict(Verdict.LOST))
     disabled = told(of, spec=spec(recovery={"mode": "Disabled"}))
     assert (disabled.phase, disabled.reason) == (Phase.BLOCKED, "RecoveryDisabled")
@@ -268,13 +266,13 @@ def test_the_commands_of_a_loss_that_nobody_recovers() -> None:
 
 
 @pytest.mark.parametrize(("reason", "stays"), [("Running", True), ("", False), ("Edited", False)])
-def test_what_was_said_last_stays_for_a_while_without_a_quorum_unless_it_never_was(reason: str, stays: bool) -> None:
+def test_last_phase_is_kept_during_a_brief_outage_only_if_its_reason_is_valid(reason: str, stays: bool) -> None:
     silent = QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0))
     of = status(record("a"), phase="Running", reason=reason, quorum=silent)
     assert keeps_last_phase(of) is stays
 
 
-def test_a_suspicion_says_how_to_make_it_a_proof(wording) -> None:
+def test_suspected_loss_on_an_unready_host_advises_the_out_of_service_taint(wording) -> None:
     dark = {"m1": machine(ready=False)}
     of = status(record("a"), quorum=verdict(Verdict.SUSPECTED), configuration=configuration("a"))
     summary = told(of, machines=dark)
@@ -284,14 +282,14 @@ def test_a_suspicion_says_how_to_make_it_a_proof(wording) -> None:
     assert "out-of-service" in summary.next_step
 
 
-def test_a_node_that_waits_for_the_dead_is_not_told_as_a_machine_that_is_down() -> None:
-    # CCF facts §0.9. Its own word proves nothing, but tells a person what would.
+def test_node_that_needs_a_terminated_joiner_for_quorum_gets_advice_to_delete_its_pod() -> None:
+    # CCF facts §0.9. The node's own report does not prove the loss, but it shows which action would.
     of = status(record("a"), record("j", ended=end()), quorum=verdict(Verdict.SUSPECTED))
     said = {"a": answers("a", configs=[config("a"), config("a", "j", seqno=30)])}
     assert "kubectl -n default delete pod a" in told(of, answers=said).next_step
 
 
-def test_ended_silent_and_whole(wording) -> None:
+def test_summary_distinguishes_terminated_unresponsive_and_healthy_nodes(wording) -> None:
     abc = configuration("a", "b", "c")
     nodes = [record("a"), record("b"), record("c", ended=end())]
     dead = told(
@@ -309,7 +307,7 @@ def test_ended_silent_and_whole(wording) -> None:
     assert (whole.phase, whole.next_step) == (Phase.RUNNING, "")
 
 
-def test_actions_that_belong_together_are_asked_for_in_one_proposal(wording) -> None:
+def test_trust_and_removal_are_requested_in_one_proposal(wording) -> None:
     asked = MembershipChanges(trust=(record("n"),), ended=(node_id("c"),))
     summary = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
     required = summary.required
@@ -320,7 +318,7 @@ def test_actions_that_belong_together_are_asked_for_in_one_proposal(wording) -> 
 
 
 def with_operator_member(**fields: Any) -> Summary:
-    """The summary where a node has ended and another waits, and the operator has a member."""
+    """Return the summary for a network with a terminated node, a pending joiner and an operator member."""
     of = status(FIRST, record("b"), record("c", ended=end()), configuration=configuration("a", "b", "c"))
     of.operator_member = OperatorMemberStatus(member_id="0e", **fields)
     of.quorum = QuorumStatus(verdict=Verdict.DEGRADED)
@@ -328,13 +326,13 @@ def with_operator_member(**fields: Any) -> Summary:
     return told(of, governance=asked, answers=quorum("a", "b", members="abc"))
 
 
-def test_members_are_not_asked_for_what_the_operator_does() -> None:
+def test_membership_change_needs_members_only_if_the_operator_member_is_unusable() -> None:
     assert with_operator_member(usable=True).next_step == ""
     required = with_operator_member(usable=False).required
     assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
 
 
-def test_where_the_constitution_wants_votes_for_it_members_are_asked_for_those(wording) -> None:
+def test_open_proposal_of_the_operator_requires_members_to_vote(wording) -> None:
     waits = AwaitedProposal(id="12345678" * 8, what=["remove node c"], ballots=1)
     step = with_operator_member(usable=True, proposal=waits)
     assert (step.required.actor, step.required.kind) == (Actor.MEMBERS, ActionKind.VOTE_ON_PROPOSAL)
@@ -358,7 +356,7 @@ def chosen(phase: AttemptPhase, **fields: Any) -> Attempt:
 WINNER = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
 
 
-def test_what_an_attempt_waits_for(wording) -> None:
+def test_summary_includes_the_reason_and_message_of_the_attempt(wording) -> None:
     of = recovering(AttemptPhase.RECOVERING, reason="TryingAgain", message="v-a will be tried again")
     summary = told(status(attempt=of))
     assert (summary.phase, summary.reason) == (Phase.RECOVERING, "TryingAgain")
@@ -366,7 +364,7 @@ def test_what_an_attempt_waits_for(wording) -> None:
     assert "v-a will be tried again" in summary.message
 
 
-def test_the_commands_of_an_attempt_that_waits_for_a_person(wording) -> None:
+def test_approval_advice_differs_when_data_may_be_lost(wording) -> None:
     lost = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="m", possible_loss=["l"])
     assert told(status(attempt=lost)).next_step == wording
     ready = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="ready")
@@ -374,7 +372,7 @@ def test_the_commands_of_an_attempt_that_waits_for_a_person(wording) -> None:
     assert told(status(attempt=ready)).next_step != told(status(attempt=lost)).next_step
 
 
-def test_after_the_choice_it_is_said_who_is_waited_for(wording) -> None:
+def test_joining_phase_reports_pending_joiners_and_remaining_losers(wording) -> None:
     of = chosen(AttemptPhase.JOINING)
     said = quorum("r-a", key=NEW, status="Recovering")
     j = record("j", attempt=1, planned_at=at(0))
@@ -386,7 +384,7 @@ def test_after_the_choice_it_is_said_who_is_waited_for(wording) -> None:
     assert "out-of-service" in summary.next_step
 
 
-def test_a_recovering_network_without_a_primary_has_a_command() -> None:
+def test_recovered_network_without_a_primary_gets_advice_after_30_seconds() -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS, leaderless_since=at(0)))
     electing = told(of, after=29)
     assert (electing.phase, electing.reason, electing.next_step) == (Phase.AWAITING_MEMBERS, "Electing", "")
@@ -408,14 +406,14 @@ def test_a_recovering_network_without_a_primary_has_a_command() -> None:
         ("WaitingForRecoveryShares", "PartOfNetwork", "DeadEndSuspected"),
     ],
 )
-def test_what_members_must_do_next(said: str, state: str, reason: str) -> None:
+def test_reason_and_next_step_follow_the_state_of_the_recovered_service(said: str, state: str, reason: str) -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     summary = told(of, answers=quorum("r-a", key=NEW, status=said, state=state))
     assert (summary.phase, summary.reason) == (Phase.AWAITING_MEMBERS, reason)
     assert bool(summary.next_step) == (reason in ("AcceptService", "RecoveryShares"))
 
 
-def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery(wording) -> None:
+def test_ballots_shares_and_next_steps_are_reported_after_a_recovery(wording) -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
     accept = told(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
     assert (accept.reason, accept.required.kind) == ("AcceptService", ActionKind.ACCEPT_SERVICE)
@@ -432,7 +430,7 @@ def test_who_has_voted_and_who_does_what_next_is_told_after_a_recovery(wording) 
     assert "alice" not in shares.next_step
 
 
-def test_decryption_is_told_with_its_progress(wording) -> None:
+def test_message_reports_decryption_progress(wording) -> None:
     [said] = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="ReadingPrivateLedger").values()
     assert said.state is not None
     far = replace(said, state=replace(said.state, last_recovered_seqno=800, recovery_target_seqno=3948))
@@ -450,7 +448,7 @@ def test_nodes_that_are_missing_from_a_recovered_service_are_named(wording) -> N
     assert said == wording
 
 
-def test_nodes_that_may_have_run_while_nobody_looked_are_named_where_ends_are_awaited(wording) -> None:
+def test_started_recovery_names_nodes_that_may_have_run_unobserved(wording) -> None:
     unseen = end(TerminationEvidence.NEVER_STARTED)
     unseen.unseen = True
     known = record("b", ended=unseen), record("c", ended=end(TerminationEvidence.NEVER_STARTED))

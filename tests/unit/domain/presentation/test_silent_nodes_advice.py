@@ -1,4 +1,4 @@
-"""What people are told where nodes are not heard, by what else is known of them."""
+"""The advice for unresponsive nodes, which depends on the state of their pods and Kubernetes nodes."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ READY = {"m1": machine()}
 DARK = {"m1": machine(ready=False)}
 BEHIND = {labels.TRAFFIC: "true"}
 ENDS = ("kubectl taint", "delete pod", "delete ccf", "delete its Node object", "recovery start", '"Start"')
-"""What ends a node, or has one ended."""
+"""Fragments of advice that stops a node, directly or indirectly."""
 
 
 def silence(ip: str = "10.0.0.1") -> Silence:
@@ -83,7 +83,7 @@ def told(of: NetworkStatus, **observed: Any) -> Summary:
 
 
 def network_comes_first(text: str) -> bool:
-    """Whether the advice has the command that checks the network, before any command that ends a node."""
+    """Return whether the advice checks the network before any command that stops a node."""
     return 0 <= text.find("kubectl get networkpolicy") < first_that_ends(text)
 
 
@@ -91,7 +91,7 @@ def first_that_ends(text: str) -> int:
     return min((text.index(one) for one in ENDS if one in text), default=len(text))
 
 
-# Who lives by all that is known without asking it
+# Evidence from Kubernetes that a node is running
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,9 @@ def first_that_ends(text: str) -> int:
         (None, READY, False),
     ],
 )
-def test_who_lives(pod_view: PodView | None, machines: dict[str, MachineView] | None, alive: bool) -> None:
+def test_node_counts_as_running_only_if_its_pod_and_host_confirm_it(
+    pod_view: PodView | None, machines: dict[str, MachineView] | None, alive: bool
+) -> None:
     ctx = context(status(record("a")), pods={} if pod_view is None else {"a": pod_view}, machines=machines)
     assert is_reported_running(ctx, ctx.status.nodes[0]) is alive
 
@@ -122,7 +124,9 @@ def test_who_lives(pod_view: PodView | None, machines: dict[str, MachineView] | 
         pytest.param("", "", [3, 3], id="no endpoints"),
     ],
 )
-def test_what_speaks_against_ending(behind: str, ready: str, counts: list[int], wording) -> None:
+def test_evidence_of_life_counts_running_pods_and_ready_endpoints(
+    behind: str, ready: str, counts: list[int], wording
+) -> None:
     observed_pods = {n: pod(n, labels=BEHIND if n in behind else {}, ready=n in ready) for n in NAMES}
     ctx = context(silent_service(), pods=observed_pods)
     said = evidence_of_life(ctx, ctx.status.nodes)
@@ -132,14 +136,14 @@ def test_what_speaks_against_ending(behind: str, ready: str, counts: list[int], 
     assert said == wording
 
 
-# The matrix
+# Combinations of pod, host and operator state
 
 
 @pytest.mark.parametrize("others_reached", [True, False])
 @pytest.mark.parametrize("ready", [True, False])
 @pytest.mark.parametrize("machine_ready", [True, False])
 @pytest.mark.parametrize("running", [True, False])
-def test_advice_by_what_is_known(
+def test_advice_depends_on_pod_state_host_state_and_operator_isolation(
     running: bool, machine_ready: bool, ready: bool, others_reached: bool, wording
 ) -> None:
     observed_pods = pods(ready=ready) if running else {}
@@ -162,7 +166,7 @@ def test_advice_by_what_is_known(
     assert summary.next_step == wording
 
 
-def test_of_some_whose_machines_are_dark_both_is_told_the_network_first(wording) -> None:
+def test_network_checks_precede_the_taint_if_only_some_hosts_are_down(wording) -> None:
     observed_pods = {**pods(), "c": pod("c", machine="m2")}
     summary = told(silent_service(), pods=observed_pods, machines={"m1": machine(), "m2": machine("m2", ready=False)})
     assert network_comes_first(summary.next_step)
@@ -170,7 +174,7 @@ def test_of_some_whose_machines_are_dark_both_is_told_the_network_first(wording)
     assert summary.next_step == wording
 
 
-def test_nodes_that_all_answer_and_see_no_primary_are_cut_off_from_one_another(wording) -> None:
+def test_responsive_nodes_without_a_primary_get_advice_to_check_the_peer_port(wording) -> None:
     said = {n: answers(n, configs=[config(*NAMES)]) for n in NAMES}
     summary = told(silent_service(), answers=said)
     assert network_comes_first(summary.next_step)
@@ -179,7 +183,7 @@ def test_nodes_that_all_answer_and_see_no_primary_are_cut_off_from_one_another(w
     assert summary.next_step == wording
 
 
-def test_a_minority_that_is_silent_and_lives_is_nobodys_to_give_up() -> None:
+def test_advice_does_not_stop_an_unresponsive_minority_that_still_runs() -> None:
     degraded = QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c")
     of = silent_service(quorum=degraded)
     of.nodes[0].silence = of.nodes[1].silence = None
@@ -192,7 +196,7 @@ def test_a_minority_that_is_silent_and_lives_is_nobodys_to_give_up() -> None:
     assert "kubectl taint" in dark.next_step
 
 
-def test_a_member_that_was_told_to_stop_and_of_whose_end_no_report_comes_has_a_next_step(wording) -> None:
+def test_fenced_node_without_proof_of_termination_gets_advice_to_check_its_container(wording) -> None:
     of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
     over = pod("c", phase="Failed", reason="NodeAffinity", deleting=True, ccf=ContainerView())
@@ -202,7 +206,7 @@ def test_a_member_that_was_told_to_stop_and_of_whose_end_no_report_comes_has_a_n
 
 
 @pytest.mark.parametrize("left", [{}, {"c": pod("c", machine="m2", deleting=True)}], ids=["pod gone", "machine down"])
-def test_so_has_one_whose_pod_or_machine_went_meanwhile(left: dict[str, PodView]) -> None:
+def test_fenced_node_with_a_missing_pod_or_failed_host_gets_advice_to_taint(left: dict[str, PodView]) -> None:
     of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
     others = {name: it for name, it in pods().items() if name != "c"}
@@ -211,7 +215,7 @@ def test_so_has_one_whose_pod_or_machine_went_meanwhile(left: dict[str, PodView]
     assert "kubectl taint" in summary.next_step
 
 
-def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to_go_down(wording) -> None:
+def test_missing_pod_on_a_healthy_host_gets_advice_to_check_its_container(wording) -> None:
     of = silent_service()
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
     summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
@@ -220,7 +224,7 @@ def test_where_the_pod_went_from_a_machine_that_is_well_nobody_waits_for_that_to
     assert summary.next_step == wording
 
 
-def test_a_loss_that_is_in_doubt_for_such_a_node_names_it(wording) -> None:
+def test_doubted_loss_with_a_missing_pod_advises_a_container_check_and_an_abort(wording) -> None:
     of = silent_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
     summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
@@ -229,10 +233,10 @@ def test_a_loss_that_is_in_doubt_for_such_a_node_names_it(wording) -> None:
     assert summary.next_step == wording
 
 
-# The only network
+# Operator isolation
 
 
-def test_of_one_network_alone_both_is_told_and_the_operator_first() -> None:
+def test_operator_connectivity_is_checked_first_if_there_is_only_one_network() -> None:
     operator = OperatorView("op-1", "ops", "m9", pods=3, networks=1, unreached_since=at(0))
     summary = told(silent_service(), operator=operator)
     assert summary.reason == "QuorumSuspected"
@@ -241,7 +245,7 @@ def test_of_one_network_alone_both_is_told_and_the_operator_first() -> None:
     assert "kubectl -n ops exec op-1 -- python3 -c" in summary.next_step
 
 
-def test_an_operator_that_is_cut_off_says_it_of_itself(wording) -> None:
+def test_isolated_operator_reports_its_own_host(wording) -> None:
     operator = OperatorView("op-1", "ops", "m9", pods=6, networks=2, unreached_since=at(0))
     summary = told(silent_service(), operator=operator)
     assert summary.reason == "OperatorIsolated"
@@ -257,7 +261,7 @@ def starting(**fields: Any) -> NodeRecord:
     return record("a", command=Command.START, node_id=None, silence=silence(), **fields)
 
 
-def test_a_first_node_that_does_not_answer_has_a_next_step(wording) -> None:
+def test_unresponsive_first_node_has_a_next_step(wording) -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
     summary = told(of)
     assert summary.reason == "Starting"
@@ -269,7 +273,7 @@ def test_a_first_node_that_does_not_answer_has_a_next_step(wording) -> None:
     assert "kubectl taint" in dark.next_step
 
 
-def test_an_ipv6_only_pod_network_is_told() -> None:
+def test_ipv6_only_pod_network_is_reported() -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
     of.nodes[0].silence = silence("[fd00::7]")
     summary = told(of, pods={"a": pod("a", ip="fd00::7")})
@@ -277,7 +281,7 @@ def test_an_ipv6_only_pod_network_is_told() -> None:
     assert "IPv4" in summary.next_step
 
 
-def test_before_the_opening_nothing_is_to_be_deleted_while_nodes_live(wording) -> None:
+def test_network_checks_precede_deletion_while_nodes_of_an_unopened_service_run(wording) -> None:
     of = silent_service(service=service(opened_at=None))
     summary = told(of)
     assert summary.reason == "QuorumSuspected"
@@ -294,7 +298,7 @@ def test_before_the_opening_nothing_is_to_be_deleted_while_nodes_live(wording) -
 # During a recovery
 
 
-def test_candidates_that_do_not_answer_are_told_with_where_to_look(wording) -> None:
+def test_unresponsive_candidate_is_reported_with_network_checks(wording) -> None:
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.RECOVERING))
     summary = told(of, pods={"r-a": pod("r-a")})
@@ -305,7 +309,7 @@ def test_candidates_that_do_not_answer_are_told_with_where_to_look(wording) -> N
     assert network_comes_first(told(of, pods={"r-a": pod("r-a")}).next_step)
 
 
-def test_a_recovered_network_that_is_not_heard_is_not_to_be_ended_first() -> None:
+def test_network_checks_precede_stopping_an_unresponsive_recovered_network() -> None:
     winner = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
     running = attempt(phase=AttemptPhase.AWAITING_MEMBERS, winner=chosen_node("r-a"), leaderless_since=at(0))
     summary = told(status(winner, attempt=running), pods={"r-a": pod("r-a")})
@@ -322,7 +326,7 @@ def test_a_recovered_network_that_is_not_heard_is_not_to_be_ended_first() -> Non
     assert first_that_ends(summary.next_step) == len(summary.next_step)
 
 
-def test_a_node_that_does_not_end_on_a_machine_that_is_ready_is_not_given_up_lightly(wording) -> None:
+def test_advice_for_a_stuck_loser_inspects_the_pod_before_tainting_a_ready_host(wording) -> None:
     winner = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
     running = attempt(phase=AttemptPhase.JOINING, winner=chosen_node("r-a"), network=configuration("r-a"))
@@ -334,10 +338,10 @@ def test_a_node_that_does_not_end_on_a_machine_that_is_ready_is_not_given_up_lig
     assert summary.next_step == wording
 
 
-# Starting a recovery all the same
+# Starting a recovery while nodes still run
 
 
-def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_against_it(wording) -> None:
+def test_start_decision_is_applied_with_a_warning_that_nodes_still_run(wording) -> None:
     of = silent_service()
     observed = observation(of, after=60, pods=pods(), claims={v.name: claim(v.name) for v in of.volumes})
     token = decide(observed).status.recovery_token
@@ -350,7 +354,7 @@ def test_a_recovery_that_a_person_starts_is_not_refused_and_says_what_speaks_aga
     assert known.message == wording
 
 
-def test_where_to_look_has_whole_commands() -> None:
+def test_network_checks_are_complete_commands_on_their_own_lines() -> None:
     ctx: Draft = context(silent_service(), operator=OperatorView("op-1", "ops", "m9"))
     said = optional(*check_operator_network(ctx, ctx.status.nodes)).next_step
     for command in (
@@ -362,7 +366,7 @@ def test_where_to_look_has_whole_commands() -> None:
     assert OLD not in said
 
 
-def test_a_candidate_that_was_never_heard_has_its_result_with_the_cause(wording) -> None:
+def test_unreachable_candidate_records_the_connection_error(wording) -> None:
     made = {"volume": "v-a", "generation": 1, "command": Command.RECOVER, "attempt": 1}
     node = record("r-a", silence=silence(), node_id=None, **made)
     waits = candidate("a", started_at=at(0), progress_at=at(0))
@@ -376,7 +380,7 @@ def test_a_candidate_that_was_never_heard_has_its_result_with_the_cause(wording)
     assert found.candidates[0].detail == wording
 
 
-def test_what_a_person_may_decide_about_an_attempt_comes_after_the_operators_own_isolation(wording) -> None:
+def test_isolated_operator_advises_network_checks_before_an_abort(wording) -> None:
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.AWAITING_APPROVAL, reason="NothingRecovered"))
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))

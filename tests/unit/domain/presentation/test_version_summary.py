@@ -28,7 +28,7 @@ def conditions_running(*versions: str) -> dict[str, Condition]:
         ("7.1.0", "False", "Supported"),
     ],
 )
-def test_the_oldest_running_version_decides(version: str, status: str, reason: str) -> None:
+def test_condition_reflects_the_oldest_running_version(version: str, status: str, reason: str) -> None:
     found = conditions_running("7.2.0", version, "7.2.0")["VersionOutdated"]
     assert (found.status, found.reason) == (status, reason)
 
@@ -47,5 +47,5 @@ def test_the_warning_changes_no_other_condition(version: str) -> None:
 
 
 @pytest.mark.parametrize("version", ["6.0.20", "6.0.28", "7.0.20"])
-def test_message(version: str, wording) -> None:
+def test_outdated_version_message_matches_the_golden_file(version: str, wording) -> None:
     assert summarize_version(CCFVersion.parse(version))[2] == wording

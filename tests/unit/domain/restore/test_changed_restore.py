@@ -90,7 +90,7 @@ def decision(of_token: str, action: Action = Action.ADOPT) -> tuple[DecisionView
 
 @each_change
 @pytest.mark.parametrize("stage", STAGES)
-def test_the_restorer_is_replaced_and_its_result_is_not_used(stage: str, change: Any) -> None:
+def test_spec_change_replaces_the_restorer_and_discards_its_result(stage: str, change: Any) -> None:
     assert DeletePod not in actions(decided(TUESDAY, restorer(stage)))
     plan = decided(change, restorer(stage))
     assert (actions(plan), plan.status.reason) == ([DeletePod], Reason.RESTORING)

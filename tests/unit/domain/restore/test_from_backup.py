@@ -1,4 +1,4 @@
-"""A new network that is to go on from a backup."""
+"""A new network that is restored from a backup."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def effects(plan: Plan, *kinds: type) -> list[Any]:
     return [effect for effect in plan.effects if isinstance(effect, kinds)]
 
 
-def test_no_service_is_started_before_the_backup_is_there() -> None:
+def test_no_node_starts_before_the_backup_is_restored() -> None:
     plan = decided()
     assert effects(plan, FillVolume) == [FillVolume(VOLUME)]
     assert effects(plan, CreateNode) == []
@@ -66,7 +66,7 @@ def test_a_restore_does_not_need_the_members_or_the_constitution() -> None:
     assert plan.status.reason == Reason.RESTORING
 
 
-def test_the_volume_is_shown_once_it_is_whole() -> None:
+def test_volume_is_offered_once_the_restore_is_complete() -> None:
     annotation = VolumeAnnotation(service_certificate=certificate(ec.generate_private_key(ec.SECP384R1())), final=True)
     plan = decided(restorer(ScanReport(annotation)))
     [shown] = effects(plan, ShowVolume)
@@ -74,27 +74,27 @@ def test_the_volume_is_shown_once_it_is_whole() -> None:
     assert effects(plan, DeletePod) == []
 
 
-def test_why_a_restore_fails_is_said_and_it_is_tried_again() -> None:
+def test_failed_restore_is_reported_and_retried() -> None:
     failed = restorer(ScanReport(problems=("there is no backup first",)))
     assert "there is no backup first" in decided(failed).status.message
     assert [one.pod for one in effects(decided(failed, after=120), DeletePod)] == [POD]
 
 
-def test_volumes_that_are_there_come_first() -> None:
+def test_orphaned_volumes_take_precedence_over_the_restore() -> None:
     plan = decided(restorer(), claims={"bank-old": claim("bank-old")})
     assert effects(plan, FillVolume) == []
     assert [one.pod for one in effects(plan, DeletePod)] == [POD]
     assert plan.status.reason == Reason.VOLUMES_FOUND
 
 
-def test_whoever_leaves_old_volumes_alone_gets_the_backup_and_no_new_service() -> None:
+def test_ignoring_orphaned_volumes_starts_the_restore() -> None:
     old = claim("bank-old")
     plan = decided(claims={old.name: old}, ignored=[old.uid])
     assert effects(plan, FillVolume) == [FillVolume(VOLUME)]
     assert effects(plan, CreateNode) == []
 
 
-def test_whoever_leaves_the_backup_alone_gets_a_new_service() -> None:
+def test_ignoring_the_restored_volume_starts_a_new_service() -> None:
     shown = claim(VOLUME)
     plan = decided(claims={shown.name: shown}, ignored=[shown.uid])
     assert effects(plan, FillVolume) == []
@@ -110,7 +110,7 @@ def test_whoever_leaves_the_backup_alone_gets_a_new_service() -> None:
         pytest.param("another", ["a third"], NEW, False, id="a stranger"),
     ],
 )
-def test_which_network_goes_on_from_a_backup_though_none_of_its_nodes_runs(
+def test_network_continues_a_backup_if_its_uid_adoption_or_service_key_matches(
     uid: str, adopted_from: list[str] | None, key: str, continues: bool
 ) -> None:
     known = status(record("a", ended=end()), service=service(adopted_from=adopted_from))
@@ -126,7 +126,7 @@ def test_which_network_goes_on_from_a_backup_though_none_of_its_nodes_runs(
         pytest.param(3, None, None, False, id="neither knows its first service"),
     ],
 )
-def test_a_ledger_is_known_by_its_first_service(
+def test_network_continues_a_backup_if_their_first_service_matches(
     recoveries: int, its_first: str | None, first_of_backup: str | None, continues: bool
 ) -> None:
     known = status(service=service(recovery_count=recoveries, first_public_key=its_first))

@@ -32,7 +32,7 @@ def _fields(schema: dict[str, Any], path: str = "") -> Iterator[tuple[str, dict[
             yield from _fields(schema[key], f"{path}[]")
 
 
-BOTH = pytest.mark.parametrize(
+EACH_CRD = pytest.mark.parametrize(
     "definition", [crd.definition, crd.decision_definition, crd.backup_definition, crd.schedule_definition]
 )
 
@@ -43,12 +43,12 @@ def test_crd_files_match_the_models(directory: str) -> None:
     assert found == crds.files(), "run: make crd"
 
 
-@BOTH
+@EACH_CRD
 def test_crd_is_not_in_the_all_category(definition: Callable[[], dict[str, Any]]) -> None:
     assert "all" not in definition()["spec"]["names"].get("categories", [])
 
 
-@BOTH
+@EACH_CRD
 def test_every_field_is_described(definition: Callable[[], dict[str, Any]]) -> None:
     silent = [
         path
@@ -64,7 +64,7 @@ def test_every_cel_rule_targets_an_existing_field() -> None:
     assert set(decision_cel_rules.DECISION_RULES) <= places
 
 
-@BOTH
+@EACH_CRD
 def test_strings_and_lists_with_cel_rules_have_a_maximum_size(definition: Callable[[], dict[str, Any]]) -> None:
     unbounded = [
         path
@@ -165,6 +165,6 @@ def test_the_internal_marker_covers_a_subtree_and_nothing_else():
     assert not any("internal" in field for field in fields.values())
 
 
-@BOTH
+@EACH_CRD
 def test_a_definition_fits_in_the_annotation_that_kubectl_apply_writes(definition):
     assert len(json.dumps(definition(), separators=(",", ":"))) < 256 * 1024

@@ -13,7 +13,7 @@ def schema(**properties: Any) -> dict[str, Any]:
 
 
 TEXT = {"type": "string"}
-WORDS = {"type": "string", "enum": ["A", "B"]}
+ENUM = {"type": "string", "enum": ["A", "B"]}
 LIST = {"type": "array", "items": schema(a=TEXT)}
 MAP = {"type": "object", "additionalProperties": TEXT}
 ANYTHING = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
@@ -31,8 +31,8 @@ ANYTHING = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
         (schema(a=MAP), schema(a={"type": "object"}), [".status.a[]"]),
         (schema(a=TEXT), ANYTHING, []),
         (schema(a=MAP), schema(a=ANYTHING), []),
-        (schema(a=WORDS), schema(a={**WORDS, "enum": ["A", "B", "C"]}), []),
-        (schema(a=WORDS), schema(a=TEXT), []),
+        (schema(a=ENUM), schema(a={**ENUM, "enum": ["A", "B", "C"]}), []),
+        (schema(a=ENUM), schema(a=TEXT), []),
     ],
 )
 def test_each_field_missing_from_the_served_schema_is_reported_once(wanted: Any, served: Any, found: list[str]) -> None:
@@ -41,7 +41,7 @@ def test_each_field_missing_from_the_served_schema_is_reported_once(wanted: Any,
 
 @pytest.mark.parametrize(
     ("wanted", "served", "facts"),
-    [(TEXT, {"type": "integer"}, ["integer", "string"]), (WORDS, {**WORDS, "enum": ["A"]}, ["B"])],
+    [(TEXT, {"type": "integer"}, ["integer", "string"]), (ENUM, {**ENUM, "enum": ["A"]}, ["B"])],
     ids=["type", "enum"],
 )
 def test_a_field_that_is_served_differently_is_named_with_the_difference(

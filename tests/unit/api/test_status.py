@@ -18,7 +18,7 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.model.txid import TxID
 
-WRITTEN_BEFORE: dict[str, Any] = json.loads((Path(__file__).parent / "statuses_before.json").read_text())
+RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parent / "statuses_before.json").read_text())
 """Statuses that version 0.1.0 wrote while fields had no enumerations, by phase and step of the attempt."""
 
 
@@ -40,21 +40,21 @@ def _read(stored: Any) -> NetworkStatus:
     return NetworkStatus.model_validate(from_stored(stored))
 
 
-def _without_nothing(value: Any) -> Any:
+def _normalized(value: Any) -> Any:
     """Rename old fields, and drop empty strings, empty lists and added fields, whose presence does not matter."""
     if isinstance(value, dict):
         kept = {key: inner for key, inner in value.items() if inner not in ("", []) and key not in ADDED}
-        return {EARLIER_NAMES.get(key, key): _without_nothing(inner) for key, inner in kept.items()}
-    return [_without_nothing(inner) for inner in value] if isinstance(value, list) else value
+        return {EARLIER_NAMES.get(key, key): _normalized(inner) for key, inner in kept.items()}
+    return [_normalized(inner) for inner in value] if isinstance(value, list) else value
 
 
-@pytest.mark.parametrize("phase", WRITTEN_BEFORE)
+@pytest.mark.parametrize("phase", RELEASED_STATUSES)
 def test_status_of_an_earlier_release_is_read_without_loss(phase: str) -> None:
-    before = deepcopy(WRITTEN_BEFORE[phase])
+    before = deepcopy(RELEASED_STATUSES[phase])
     read = _read(before).model_dump(mode="json", by_alias=True, exclude_none=True)
     if "winner" in before.get("attempt", {}):
         before["attempt"]["approvedLoss"] = before["attempt"]["winner"].pop("approvedLoss")
-    assert _without_nothing(read) == _without_nothing(before)
+    assert _normalized(read) == _normalized(before)
 
 
 DISOWN = {"requiredAction": {"actor": "Person", "kind": "Decide", "decision": "Disown"}}
@@ -101,7 +101,7 @@ def test_possibly_opened_services_are_read_and_written_under_their_old_field_nam
     survey = {"doubts": ["gen-2 shows that service k was opened"], "openedLater": ["k"]}
     candidate = {"volume": "v", "lineage": [0], "doubtful": [2], "survey": survey}
     volume = {"name": "v", "lineage": [0], "doubtful": [2]}
-    before = {**WRITTEN_BEFORE["Recovering/Joining"], "volumes": [volume]}
+    before = {**RELEASED_STATUSES["Recovering/Joining"], "volumes": [volume]}
     before["attempt"] = {**before["attempt"], "candidates": [candidate]}
     read = _read(before)
     assert read.attempt is not None
@@ -120,7 +120,7 @@ def test_possibly_opened_services_are_read_and_written_under_their_old_field_nam
     [([], [], []), (["a"], [], ["a"]), (["a"], ["a", "b"], ["a", "b"]), ([], ["b"], ["b"])],
 )
 def test_approved_loss_survives_an_upgrade(of_winner: list[str], given_up: list[str], approved: list[str]) -> None:
-    before = WRITTEN_BEFORE["Recovering/Joining"]["attempt"]
+    before = RELEASED_STATUSES["Recovering/Joining"]["attempt"]
     winner = {**before["winner"], "approvedLoss": of_winner}
     read = _read({"attempt": {**before, "winner": winner, "givenUp": given_up, "unsettled": 1}}).attempt
     assert read is not None
@@ -128,7 +128,7 @@ def test_approved_loss_survives_an_upgrade(of_winner: list[str], given_up: list[
 
 
 def test_stop_reasons_of_an_earlier_release_are_mapped_to_current_values() -> None:
-    node = WRITTEN_BEFORE["Recovering/Joining"]["nodes"][0]
+    node = RELEASED_STATUSES["Recovering/Joining"]["nodes"][0]
     read = _read({"nodes": [{**node, "stop": word} for word in ("Stranded", "NoSuchWord")]})
     assert [record.stop for record in read.nodes] == [StopReason.ROLLED_BACK, StopReason.OTHER]
 

@@ -21,7 +21,7 @@ from ccf_operator.model.txid import TxID
 NODES = [f"{number:064x}" for number in range(9)]
 
 
-WRITTEN_BEFORE: dict[str, Any] = {
+RELEASED_REPORT: dict[str, Any] = {
     "version": 1,
     "generation": 9,
     "outcome": "Staged",
@@ -73,8 +73,8 @@ def test_small_report_round_trips_without_truncation() -> None:
 )
 def test_reports_of_other_versions_are_read(unknown: dict[str, Any]) -> None:
     """A node's record pins its `stage` image, so `stage` can finish after an operator upgrade or rollback."""
-    survey = {**WRITTEN_BEFORE["survey"], **unknown.get("survey", {})}
-    report = parse_report(json.dumps({**WRITTEN_BEFORE, **unknown, "survey": survey}))
+    survey = {**RELEASED_REPORT["survey"], **unknown.get("survey", {})}
+    report = parse_report(json.dumps({**RELEASED_REPORT, **unknown, "survey": survey}))
     assert report is not None
     assert report.survey == SurveyReport(
         last_signed=TxID(2, 183),
@@ -105,8 +105,8 @@ def test_reports_of_other_versions_are_read(unknown: dict[str, Any]) -> None:
     ],
 )
 def test_report_with_a_malformed_survey_parses_as_none(broken: dict[str, Any]) -> None:
-    survey = {**WRITTEN_BEFORE["survey"], **broken}
-    assert parse_report(json.dumps({**WRITTEN_BEFORE, "survey": survey})) is None
+    survey = {**RELEASED_REPORT["survey"], **broken}
+    assert parse_report(json.dumps({**RELEASED_REPORT, "survey": survey})) is None
 
 
 def test_truncation_drops_problems_and_old_configurations_first() -> None:

@@ -12,17 +12,17 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from pages import ROOT, Block, Reading, blocks, commands
 
 DOCS = ROOT / "docs"
-FOLLOWED = [
+PROCEDURES = [
     str(page.relative_to(DOCS))
     for section in ("get-started", "operate", "runbooks")
     for page in sorted((DOCS / section).glob("*.md"))
 ]
-WRITTEN = [*DOCS.rglob("*.md"), *ROOT.glob("*.md"), ROOT / "e2e/README.md", ROOT / "e2e/cluster/README.md"]
-SHOWN = [block for page in FOLLOWED for block in commands(page)]
-SKIPPED = {f"{block} {block.why_not}": block for block in SHOWN if block.why_not}
+ALL_PAGES = [*DOCS.rglob("*.md"), *ROOT.glob("*.md"), ROOT / "e2e/README.md", ROOT / "e2e/cluster/README.md"]
+COMMAND_BLOCKS = [block for page in PROCEDURES for block in commands(page)]
+SKIPPED = {f"{block} {block.why_not}": block for block in COMMAND_BLOCKS if block.why_not}
 
 
-@pytest.mark.parametrize("block", SHOWN, ids=str)
+@pytest.mark.parametrize("block", COMMAND_BLOCKS, ids=str)
 def test_every_command_block_is_run_by_a_test_or_marked_as_skipped(block: Block) -> None:
     if block.why_not:
         return
@@ -35,7 +35,7 @@ def test_skipped_command_block_has_a_reason(skipped: str) -> None:
     assert len(str(SKIPPED[skipped].why_not).split()) >= 3
 
 
-@pytest.mark.parametrize("page", WRITTEN, ids=lambda page: str(page.relative_to(ROOT)))
+@pytest.mark.parametrize("page", ALL_PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_relative_links_and_anchors_resolve(page: Path) -> None:
     for target in re.findall(r'(?:\]\(|<img src=")([^)"\s]+)[)"]', page.read_text()):
         if "://" in target:

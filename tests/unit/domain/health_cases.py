@@ -62,7 +62,7 @@ def _scaled(nodes: int) -> World:
     return world
 
 
-def _one_silent() -> World:
+def _one_unresponsive() -> World:
     world = WORLDS["running"]()
     led = world.primary_of(world.service)
     world.silence(next(name for name, pod in world.pods.items() if pod.process and pod.process.node_id != led))
@@ -124,7 +124,7 @@ CASES = (
     Case("more nodes wanted", lambda: _scaled(4), "InProgress", "Suspended"),
     Case("fewer nodes wanted", lambda: _scaled(1), "InProgress", "Suspended", ready=True),
     Case("one node ended", WORLDS["degraded"], "InProgress", "Suspended"),
-    Case("one node silent", _one_silent, "InProgress", "Progressing"),
+    Case("one node silent", _one_unresponsive, "InProgress", "Progressing"),
     Case("quorum suspected", WORLDS["suspected"], "Failed", "Degraded"),
     Case("recovering", WORLDS["recovering"], "InProgress", "Progressing"),
     Case("recovery disabled", _disabled, "Failed", "Degraded"),
@@ -139,7 +139,7 @@ CASES = (
 
 
 @functools.cache
-def _made(case: Case) -> dict[str, Any]:
+def _build_object(case: Case) -> dict[str, Any]:
     world = case.make()
     made = {
         "apiVersion": "ccf.dev/v1alpha1",
@@ -154,4 +154,4 @@ def _made(case: Case) -> dict[str, Any]:
 
 def object_of(case: Case) -> dict[str, Any]:
     """Return the network as the API server returns it."""
-    return copy.deepcopy(_made(case))
+    return copy.deepcopy(_build_object(case))

@@ -17,7 +17,7 @@ from ccf_operator.model.txid import TxID
 from unit.domain.world import World
 
 
-def lost(nodes: int = 3) -> tuple[World, TxID]:
+def lost_network(nodes: int = 3) -> tuple[World, TxID]:
     """Return a network that has just lost all its nodes, and its last committed TxID."""
     world = World(nodes=nodes).running()
     committed = world.write(5)
@@ -25,14 +25,14 @@ def lost(nodes: int = 3) -> tuple[World, TxID]:
     return world, committed
 
 
-def asked(nodes: int = 3) -> tuple[World, TxID]:
+def awaiting_members(nodes: int = 3) -> tuple[World, TxID]:
     """Return a recovered network that waits for its members, and its last committed TxID."""
-    return copy.deepcopy(_asked(nodes))
+    return copy.deepcopy(_awaiting_members(nodes))
 
 
 @cache
-def _asked(nodes: int) -> tuple[World, TxID]:
-    world, committed = lost(nodes)
+def _awaiting_members(nodes: int) -> tuple[World, TxID]:
+    world, committed = lost_network(nodes)
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS
     return world, committed
@@ -44,11 +44,11 @@ def winner(world: World) -> str:
     return found.node
 
 
-def past(world: World) -> list[AttemptResult]:
+def attempt_results(world: World) -> list[AttemptResult]:
     return [one.result for one in world.status.history]
 
 
-def finish(world: World, committed: TxID) -> None:
+def finish_recovery(world: World, committed: TxID) -> None:
     """Open the recovered service as the members, and check that no committed transaction is lost."""
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS, (world.status.reason, world.status.message)
@@ -58,7 +58,7 @@ def finish(world: World, committed: TxID) -> None:
     assert world.status.reason == "AcceptService"
     world.accept()
     world.settle()
-    assert past(world)[0] is AttemptResult.SUCCEEDED
+    assert attempt_results(world)[0] is AttemptResult.SUCCEEDED
     assert world.phase() in (Phase.RUNNING, Phase.DEGRADED)
 
 
@@ -66,7 +66,7 @@ def finish(world: World, committed: TxID) -> None:
 
 
 def test_winner_lost_before_joiners_exist_restarts_recovery_from_the_last_open_service() -> None:
-    world, committed = lost()
+    world, committed = lost_network()
     for _ in range(60):
         if (of := decide(world.observe()).status.attempt) is not None and of.winner is not None:
             break
@@ -74,25 +74,25 @@ def test_winner_lost_before_joiners_exist_restarts_recovery_from_the_last_open_s
     world.step(crash_after=0)
     world.kill(winner(world))
     world.settle()
-    assert past(world) == [AttemptResult.SUPERSEDED]
+    assert attempt_results(world) == [AttemptResult.SUPERSEDED]
     assert world.attempt.number == 2
     assert all(c.lineage == [0] for c in world.attempt.candidates)
-    finish(world, committed)
+    finish_recovery(world, committed)
 
 
 def test_winner_lost_before_the_vote_is_replaced_in_the_same_attempt() -> None:
-    world, committed = asked()
+    world, committed = awaiting_members()
     dead = winner(world)
     world.kill(dead)
     world.settle()
     assert world.attempt.number == 1
     assert len(world.living()) == 3
     assert dead not in world.status.next_step
-    finish(world, committed)
+    finish_recovery(world, committed)
 
 
 def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_vote() -> None:
-    world, committed = asked()
+    world, committed = awaiting_members()
     world.vote()
     world.settle()
     assert world.status.reason == "RecoveryShares"
@@ -105,14 +105,14 @@ def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_v
     world.submit()
     world.decrypted()
     world.settle()
-    assert past(world) == [AttemptResult.SUCCEEDED]
+    assert attempt_results(world) == [AttemptResult.SUCCEEDED]
     assert world.service.commit >= committed
     assert len(world.living()) == 3
     assert "transition_node_to_trusted" in world.status.next_step
 
 
 def test_attempt_continues_if_the_winner_dies_during_decryption() -> None:
-    world, _ = asked()
+    world, _ = awaiting_members()
     world.vote()
     world.submit()
     world.settle()
@@ -123,11 +123,11 @@ def test_attempt_continues_if_the_winner_dies_during_decryption() -> None:
     assert (world.attempt.number, world.status.reason) == (1, "Decrypting")
     world.decrypted()
     world.settle()
-    assert past(world) == [AttemptResult.SUCCEEDED]
+    assert attempt_results(world) == [AttemptResult.SUCCEEDED]
 
 
 def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> None:
-    world, committed = asked()
+    world, committed = awaiting_members()
     world.vote()
     world.submit()
     world.settle()
@@ -143,7 +143,7 @@ def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> Non
         assert world.now - began < timedelta(minutes=1)
     assert world.now - began > DEAD_END_CONFIRMATION_TIME
     assert world.status.prior_network(Opening.POSSIBLE) is None
-    finish(world, committed)
+    finish_recovery(world, committed)
     assert world.status.recoveries == 1
 
 
@@ -151,47 +151,47 @@ def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> Non
 
 
 def test_recovered_network_lost_while_nodes_join_is_recovered_without_approval() -> None:
-    world, committed = lost()
+    world, committed = lost_network()
     while world.status.attempt is None or world.status.attempt.phase is not AttemptPhase.JOINING:
         world.step()
     world.kill(*world.living())
     world.settle()
-    assert past(world) == [AttemptResult.SUPERSEDED]
-    finish(world, committed)
+    assert attempt_results(world) == [AttemptResult.SUPERSEDED]
+    finish_recovery(world, committed)
 
 
 def test_network_opened_and_lost_while_nodes_join_is_recovered_after_approval() -> None:
-    world, _ = lost()
+    world, _ = lost_network()
     while world.status.attempt is None or world.status.attempt.phase is not AttemptPhase.JOINING:
         world.step()
     world.accept()
     committed = world.write_to(world.recovering, 4)
     world.kill(*world.living())
     world.settle()
-    assert past(world) == [AttemptResult.SUPERSEDED, AttemptResult.SUPERSEDED]
+    assert attempt_results(world) == [AttemptResult.SUPERSEDED, AttemptResult.SUPERSEDED]
     # The operator never observed the joiners, so it does not know which of them wrote which ledger.
     assert world.status.reason == "ApprovalRequired"
     world.decide(Action.APPROVE, world.attempt.token)
-    finish(world, committed)
+    finish_recovery(world, committed)
     assert world.status.recoveries == 2
     assert world.status.prior_networks == []
     assert not any(volume.possibly_opened for volume in world.status.volumes)
 
 
 def test_network_lost_after_the_vote_is_recovered_from_the_previous_service() -> None:
-    world, committed = asked()
+    world, committed = awaiting_members()
     world.vote()
     world.kill(*world.living())
     world.settle()
-    assert past(world) == [AttemptResult.SUPERSEDED, AttemptResult.SUPERSEDED]
+    assert attempt_results(world) == [AttemptResult.SUPERSEDED, AttemptResult.SUPERSEDED]
     assert world.status.prior_network(Opening.POSSIBLE) is None
     assert all(c.lineage == [0] for c in world.attempt.candidates), "a failed attempt never feeds the next one"
-    finish(world, committed)
+    finish_recovery(world, committed)
 
 
 @pytest.mark.parametrize("opened", [True, False])
 def test_recovered_network_that_loses_most_volumes_requires_approval(opened: bool) -> None:
-    world, _ = asked()
+    world, _ = awaiting_members()
     if opened:
         world.accept()
     else:
@@ -212,17 +212,17 @@ def test_recovered_network_that_loses_most_volumes_requires_approval(opened: boo
 
 
 def test_joiner_that_dies_while_awaiting_members_is_replaced() -> None:
-    world, committed = asked()
+    world, committed = awaiting_members()
     world.kill(next(name for name in world.living() if name != winner(world)))
     world.settle()
     assert len(world.living()) == 3
-    finish(world, committed)
+    finish_recovery(world, committed)
 
 
 def test_five_consecutive_recoveries_keep_all_committed_transactions() -> None:
-    world, committed = lost()
+    world, committed = lost_network()
     for number in range(1, 6):
-        finish(world, committed)
+        finish_recovery(world, committed)
         assert world.status.recoveries == number
         assert world.status.service.recovery_count == number
         committed = world.write(3)

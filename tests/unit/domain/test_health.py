@@ -10,27 +10,27 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, health_of
 from unit.domain.health_cases import CASES, Case, object_of
 
-EVERY = pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
+EACH_CASE = pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
 
 
 def conditions(of: dict[str, Any]) -> dict[str, dict[str, Any]]:
     return {condition["type"]: condition for condition in of["status"].get("conditions", [])}
 
 
-@EVERY
+@EACH_CASE
 def test_ready_condition_has_the_expected_value_in_each_state(case: Case) -> None:
     found = conditions(object_of(case))
     assert ("Ready" in found and found["Ready"]["status"] == "True") == case.ready
 
 
-@EVERY
+@EACH_CASE
 def test_phase_and_reason_of_each_state_are_documented(case: Case) -> None:
     status = object_of(case)["status"]
     if "phase" in status:
         assert [m for m in MEANINGS if m.reason.value == status["reason"] and Phase(status["phase"]) in m.phases]
 
 
-@EVERY
+@EACH_CASE
 def test_stalled_network_has_a_next_step_and_is_not_also_reconciling(case: Case) -> None:
     of = object_of(case)
     found = conditions(of)

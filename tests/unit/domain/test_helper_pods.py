@@ -44,7 +44,7 @@ def helper(kind, container=WAITING, **fields):
     return pod(name, **{"labels": {ROLE: ROLES[kind].value}, "phase": "Pending", **containers, **fields})
 
 
-def judged(of, after=0, ledger_bytes=0):
+def outcome_of(of, after=0, ledger_bytes=0):
     kind = kind_of(of)
     assert kind is not None
     outcome = classify(kind, of, at(after), SPEC.recovery, ledger_bytes)
@@ -80,7 +80,7 @@ def test_every_role_of_a_helper_pod_has_a_kind_and_a_policy():
     ],
 )
 def test_the_container_and_the_phase_give_the_outcome(kind, container, phase, expected):
-    assert judged(helper(kind, container, phase=phase)) is expected
+    assert outcome_of(helper(kind, container, phase=phase)) is expected
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_the_container_and_the_phase_give_the_outcome(kind, container, phase, ex
     ],
 )
 def test_the_phase_gives_the_outcome_of_a_sender(phase, expected):
-    assert judged(helper(Kind.HISTORY_SENDER, phase=phase), NEVER) is expected
+    assert outcome_of(helper(Kind.HISTORY_SENDER, phase=phase), NEVER) is expected
 
 
 @pytest.mark.parametrize(
@@ -118,14 +118,14 @@ def test_helper_pod_fails_only_after_its_start_scheduling_or_run_deadline(kind, 
         (helper(kind, unschedulable="full", machine=None), to_schedule, State.PENDING, unscheduled),
         (helper(kind, RUNNING, phase="Running"), to_run, State.RUNNING, Cause.TIMED_OUT),
     ):
-        assert judged(of, limit or NEVER, 2 * MIN_BYTES_PER_HOUR) is before
-        assert limit is None or judged(of, limit + 1, 2 * MIN_BYTES_PER_HOUR) is cause
+        assert outcome_of(of, limit or NEVER, 2 * MIN_BYTES_PER_HOUR) is before
+        assert limit is None or outcome_of(of, limit + 1, 2 * MIN_BYTES_PER_HOUR) is cause
 
 
 def test_only_pods_that_check_a_ledger_fail_when_they_are_deleted():
-    failing = {kind for kind in Kind if judged(helper(kind, RUNNING, deleting=True)) is Cause.DELETED}
+    failing = {kind for kind in Kind if outcome_of(helper(kind, RUNNING, deleting=True)) is Cause.DELETED}
     assert failing == {Kind.COMPARER, Kind.WRITE_CHECKER, Kind.VERIFIER}
-    assert judged(helper(Kind.COMPARER, exited(0), deleting=True)) is State.SUCCEEDED
+    assert outcome_of(helper(Kind.COMPARER, exited(0), deleting=True)) is State.SUCCEEDED
 
 
 @pytest.mark.parametrize("kind", Kind)

@@ -29,7 +29,7 @@ from unit.domain.given import (
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
 
 
-def down(*pods: PodView, **observed: Any) -> Draft:
+def delete_network(*pods: PodView, **observed: Any) -> Draft:
     ctx = context(
         status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, deleting=True, **observed
     )
@@ -37,43 +37,43 @@ def down(*pods: PodView, **observed: Any) -> Draft:
     return ctx
 
 
-def asked(*pods: PodView, **observed: Any) -> list[Effect]:
-    return to_pods(down(*pods, **observed))
+def deletion_effects(*pods: PodView, **observed: Any) -> list[Effect]:
+    return pod_and_finalizer_effects(delete_network(*pods, **observed))
 
 
-def to_pods(ctx: Draft) -> list[Effect]:
+def pod_and_finalizer_effects(ctx: Draft) -> list[Effect]:
     return [effect for effect in ctx.effects if not isinstance(effect, AnnotateClaim | PublishEvent)]
 
 
 def test_running_pod_is_deleted_and_released_only_after_it_terminates() -> None:
-    assert asked(pod("a")) == [DeletePod("a", "uid-a")]
-    assert asked(pod("a", deleting=True)) == []
-    assert asked(pod("a", deleting=True, ccf=ended_container(0))) == [ReleasePod("a", "uid-a")]
+    assert deletion_effects(pod("a")) == [DeletePod("a", "uid-a")]
+    assert deletion_effects(pod("a", deleting=True)) == []
+    assert deletion_effects(pod("a", deleting=True, ccf=ended_container(0))) == [ReleasePod("a", "uid-a")]
 
 
 def test_network_finalizer_is_removed_when_no_owned_pod_has_a_finalizer() -> None:
-    assert asked() == [RemoveFinalizer()]
-    assert asked(pod("a", finalizers=())) == [RemoveFinalizer()]
-    assert asked(pod("a", owner_uid="another network")) == [RemoveFinalizer()]
+    assert deletion_effects() == [RemoveFinalizer()]
+    assert deletion_effects(pod("a", finalizers=())) == [RemoveFinalizer()]
+    assert deletion_effects(pod("a", owner_uid="another network")) == [RemoveFinalizer()]
 
 
 def test_pod_on_an_unavailable_host_is_released_immediately() -> None:
     for machines in ({"m1": machine(ready=False)}, {"m1": machine(out_of_service=True)}, {}, None):
-        assert ReleasePod("a", "uid-a") in asked(pod("a", deleting=True), machines=machines)
+        assert ReleasePod("a", "uid-a") in deletion_effects(pod("a", deleting=True), machines=machines)
 
 
 def test_pod_that_never_started_is_released_if_unscheduled_or_failed() -> None:
-    assert ReleasePod("a", "uid-a") in asked(pod("a", machine=None, **STUCK))
-    assert asked(pod("a", deleting=True, **STUCK)) == []
-    assert asked(pod("a", deleting=True, phase="Failed", **STUCK)) == [ReleasePod("a", "uid-a")]
+    assert ReleasePod("a", "uid-a") in deletion_effects(pod("a", machine=None, **STUCK))
+    assert deletion_effects(pod("a", deleting=True, **STUCK)) == []
+    assert deletion_effects(pod("a", deleting=True, phase="Failed", **STUCK)) == [ReleasePod("a", "uid-a")]
 
 
 def test_pod_without_a_node_record_is_also_deleted() -> None:
-    assert asked(pod("x")) == [DeletePod("x", "uid-x")]
+    assert deletion_effects(pod("x")) == [DeletePod("x", "uid-x")]
 
 
 def test_deletion_stops_every_node_and_emits_one_event() -> None:
-    ctx = down(pod("a"))
+    ctx = delete_network(pod("a"))
     assert ctx.status.phase is Phase.DELETING
     assert {r.name: r.stop for r in ctx.status.nodes} == {"a": "Deleted", "b": "Deleted"}
     again = context(ctx.status, pods={"a": pod("a", deleting=True)}, after=60, deleting=True)
@@ -87,7 +87,7 @@ def test_deletion_during_a_recovery_deletes_the_candidate_pods() -> None:
         status(record("r-a", attempt=1), attempt=attempt(candidate("a"))), pods={"r-a": pod("r-a")}, deleting=True
     )
     terminate_network(ctx, find_deletion(ctx))
-    assert to_pods(ctx) == [DeletePod("r-a", "uid-r-a")]
+    assert pod_and_finalizer_effects(ctx) == [DeletePod("r-a", "uid-r-a")]
 
 
 def test_deletion_clears_the_governance_status() -> None:
@@ -105,6 +105,6 @@ def test_the_network_stays_while_a_scanner_protects_a_ledger(policy, fields, wai
     found = claim("v-x", deleting=True)
     scanner = pod(names.volume_scanner("bank", found.uid), finalizers=(), **fields)
     volumes = {"pv-v-x": PersistentVolumeView("pv-v-x", "uid-pv", policy)}
-    draft = down(scanner, claims={"v-x": found}, persistent_volumes=volumes)
-    assert to_pods(draft) == ([] if waits else [RemoveFinalizer()])
+    draft = delete_network(scanner, claims={"v-x": found}, persistent_volumes=volumes)
+    assert pod_and_finalizer_effects(draft) == ([] if waits else [RemoveFinalizer()])
     assert (f"delete pod {scanner.name}" in draft.status.next_step) is waits

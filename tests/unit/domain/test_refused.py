@@ -30,11 +30,11 @@ from ccf_operator.model import labels
 from unit.domain import given
 from unit.domain.given import at
 
-WORDS = 'Internal error occurred: failed calling webhook "check.corp.example": connection refused'
+WEBHOOK_ERROR = 'Internal error occurred: failed calling webhook "check.corp.example": connection refused'
 
 
 def refused(effect: Effect, about: str = "Pod r-a", since: float = 0, **fields: Any) -> RefusedEffect:
-    return RefusedEffect(effect, ObstacleSource.API_SERVER, about, "WebhookFailed", WORDS, at(since), **fields)
+    return RefusedEffect(effect, ObstacleSource.API_SERVER, about, "WebhookFailed", WEBHOOK_ERROR, at(since), **fields)
 
 
 def reconcile(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[str, Any] | None = None) -> Plan:
@@ -58,19 +58,19 @@ def reconcile(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[st
     return decide(given.observation(status, after=after, pods=pods or {}, refusals=refusals))
 
 
-def attempted(plan: Plan) -> Attempt:
+def attempt_of(plan: Plan) -> Attempt:
     assert plan.status.attempt is not None
     return plan.status.attempt
 
 
 def test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook() -> None:
     plan = reconcile(given.attempt(given.candidate("a")), refused(CreateNode("r-a")), after=100_000)
-    (found,) = attempted(plan).candidates
+    (found,) = attempt_of(plan).candidates
     assert (found.stage, found.result) == (CandidateStage.REFUSED, None)
     assert found.detail is not None
     assert "check.corp.example" in found.detail
     assert "check.corp.example" in plan.status.message
-    assert "check.corp.example" in attempted(plan).message
+    assert "check.corp.example" in attempt_of(plan).message
     assert "check.corp.example" in plan.status.message
     assert "check.corp.example" in plan.status.next_step
     assert plan.status.reason == "Candidates"
@@ -80,7 +80,7 @@ def test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook
 def test_candidate_deadline_restarts_when_its_pod_is_no_longer_rejected() -> None:
     waiting = given.candidate("a", stage=CandidateStage.REFUSED)
     plan = reconcile(given.attempt(waiting), after=100_000)
-    (found,) = attempted(plan).candidates
+    (found,) = attempt_of(plan).candidates
     assert found.result is None
     assert found.created_at == at(100_000)
     assert found.detail is None
@@ -105,7 +105,7 @@ def test_rejected_candidate_is_skipped_after_a_delay_if_the_others_suffice() -> 
         status = given.status(*ended, *nodes, none, attempt=three, configuration=given.configuration("a", "b", "c"))
         pods = {f"r-{name}": given.pod(f"r-{name}") for name in "bc"}
         observed = given.observation(status, after=100, pods=pods, refusals=(refused(CreateNode("r-a"), since=since),))
-        found = attempted(decide(observed)).candidates[0]
+        found = attempt_of(decide(observed)).candidates[0]
         assert found.result is expected, since
         assert (found.node is None) == (expected is not None)
 
@@ -118,7 +118,7 @@ def test_recovery_waits_for_a_rejected_candidate_if_the_others_do_not_suffice() 
         refused(CreateNode("r-a")),
         after=100_000,
     )
-    assert attempted(plan).candidates[0].result is None
+    assert attempt_of(plan).candidates[0].result is None
     assert plan.status.reason == "Candidates"
 
 
@@ -134,9 +134,9 @@ def test_fencing_does_not_time_out_while_the_pod_deletion_is_rejected() -> None:
     )
     no = refused(DeletePod("a", "uid-a"), "Pod a")
     waits = decide(given.observation(status, after=5000, refusals=(no,)))
-    assert attempted(waits).candidates[0].result is None
+    assert attempt_of(waits).candidates[0].result is None
     gives_up = decide(given.observation(status, after=5000))
-    assert attempted(gives_up).candidates[0].result is CandidateResult.UNREACHABLE
+    assert attempt_of(gives_up).candidates[0].result is CandidateResult.UNREACHABLE
 
 
 @pytest.mark.parametrize("held", [True, False], ids=["its pod is held", "its pod is let go"])

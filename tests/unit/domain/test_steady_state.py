@@ -19,14 +19,14 @@ def steady(world: World) -> SteadyNetwork | None:
     return steady_network(ReadOnlyContext(world.observe(), plan.status))
 
 
-def at_rest(**spec: object) -> World:
+def idle_network(**spec: object) -> World:
     world = World(3, **spec).running()
     world.settle()
     return world
 
 
 def test_healthy_network_is_idle() -> None:
-    found = steady(at_rest())
+    found = steady(idle_network())
     assert found is not None
     assert len(found.nodes) == 3
 
@@ -41,13 +41,13 @@ def test_healthy_network_is_idle() -> None:
     ids=["a node ends", "a node is silent", "all end"],
 )
 def test_network_with_a_failed_or_unresponsive_node_is_not_idle(happens: Callable[[World], None]) -> None:
-    world = at_rest()
+    world = idle_network()
     happens(world)
     assert steady(world) is None
 
 
 def test_network_with_too_few_nodes_is_not_idle() -> None:
-    world = at_rest()
+    world = idle_network()
     world.spec = world.spec.model_copy(update={"nodes": 4})
     observed = world.observe()
     assert steady_network(ReadOnlyContext(observed, observed.status)) is None
@@ -70,7 +70,7 @@ OPEN = ProposalState("1234", "a" * 64, "Open", frozenset(), ())
 def test_network_with_an_operator_member_is_idle_only_if_governance_is_known_to_be_idle(
     member: dict[str, object], said: GovernanceState | None, rests: bool
 ) -> None:
-    world = at_rest(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
+    world = idle_network(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
     observed = replace(world.observe(), governance=said)
     known = observed.status.model_copy(update={"operator_member": OperatorMemberStatus.model_validate(member)})
     assert (steady_network(ReadOnlyContext(observed, known)) is not None) is rests
@@ -91,7 +91,7 @@ def test_network_is_not_idle_if_the_operator_must_trigger_timed_snapshots(
     version: str, own_ms: int | None, member: bool, rests: bool
 ) -> None:
     governance = {"operatorMember": {"secretRef": {"name": "operator"}}} if member else {}
-    world = at_rest(snapshots={"timeInterval": "1m"}, governance=governance)
+    world = idle_network(snapshots={"timeInterval": "1m"}, governance=governance)
     observed = replace(world.observe(), governance=GovernanceState())
     known = observed.status.model_copy(deep=True)
     known.operator_member = OperatorMemberStatus(usable=True) if member else None
@@ -101,12 +101,12 @@ def test_network_is_not_idle_if_the_operator_must_trigger_timed_snapshots(
 
 
 def test_network_with_a_short_scrub_interval_is_not_idle() -> None:
-    assert steady(at_rest(storage={"scrubInterval": "1m"})) is None
+    assert steady(idle_network(storage={"scrubInterval": "1m"})) is None
 
 
 @pytest.mark.parametrize(("minutes", "stays"), [(5, True), (55, True), (60, False)])
 def test_idle_network_stays_idle_until_the_resync(minutes: int, stays: bool) -> None:
-    observed = at_rest(storage={"scrubInterval": "0s"}).observe()
+    observed = idle_network(storage={"scrubInterval": "0s"}).observe()
     assert (
         LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=minutes))
         is stays
@@ -114,11 +114,11 @@ def test_idle_network_stays_idle_until_the_resync(minutes: int, stays: bool) -> 
 
 
 def test_due_scrub_ends_the_idle_state() -> None:
-    observed = at_rest(storage={"scrubInterval": "30m"}).observe()
+    observed = idle_network(storage={"scrubInterval": "30m"}).observe()
     assert not LastReconcile(observed, decide(observed).effects).stays_steady(observed.now + timedelta(minutes=45))
 
 
 def test_starting_a_scrub_is_not_a_routine_maintenance_effect() -> None:
-    observed = at_rest(storage={"scrubInterval": "30m"}).observe()
+    observed = idle_network(storage={"scrubInterval": "30m"}).observe()
     assert only_maintains(decide(observed).effects)
     assert not only_maintains(decide(replace(observed, now=observed.now + timedelta(minutes=45))).effects)

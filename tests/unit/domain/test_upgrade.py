@@ -22,7 +22,7 @@ from ccf_operator.domain.recovery.tokens import token_belongs_to_attempt
 from unit.domain import given
 from unit.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod
 
-WRITTEN_BEFORE: dict[str, Any] = json.loads((Path(__file__).parents[1] / "api" / "statuses_before.json").read_text())
+RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parents[1] / "api" / "statuses_before.json").read_text())
 """Statuses that version 0.1.0 wrote, by phase and step of the attempt."""
 
 STATES = {
@@ -32,7 +32,7 @@ STATES = {
 """The state of the nodes in each state of a recovered service."""
 
 
-def said_by(record: NodeRecord, attempt: Attempt, service: ServiceState) -> NodeAnswers:
+def responses_of(record: NodeRecord, attempt: Attempt, service: ServiceState) -> NodeAnswers:
     """Return the responses of a node of the attempt. Each candidate is a separate service until a winner is chosen."""
     key = next((c.service_key for c in attempt.candidates if c.node == record.name), None)
     members, primary = [record.node_id], record.node_id
@@ -75,13 +75,13 @@ def observed(of: NetworkStatus, seconds: int, service: ServiceState = ServiceSta
         pods={r.name: pod(r.name, uid=r.pod_uid, labels=labels_of(r), machine=places[r.name].name) for r in running},
         claims={v.name: claim(v.name, uid=v.uid, volume_name=v.persistent_volume) for v in of.volumes if v.uid},
         machines={m.name: machine(m.name, uid=m.uid, boot_id=m.boot_id) for m in places.values()},
-        answers={record.name: said_by(record, of.attempt, service) for record in running},
+        answers={record.name: responses_of(record, of.attempt, service) for record in running},
     )
 
 
-@pytest.mark.parametrize("phase", [name for name, written in WRITTEN_BEFORE.items() if "attempt" in written])
+@pytest.mark.parametrize("phase", [name for name, written in RELEASED_STATUSES.items() if "attempt" in written])
 def test_attempt_of_an_earlier_release_continues_after_the_upgrade(phase: str) -> None:
-    before = NetworkStatus.model_validate(from_stored(WRITTEN_BEFORE[phase]))
+    before = NetworkStatus.model_validate(from_stored(RELEASED_STATUSES[phase]))
     assert before.attempt is not None
     status = before
     for seconds in range(1, 4):
@@ -97,7 +97,7 @@ def test_attempt_of_an_earlier_release_continues_after_the_upgrade(phase: str) -
 
 
 def test_the_attempt_of_an_earlier_operator_succeeds() -> None:
-    before = NetworkStatus.model_validate(from_stored(WRITTEN_BEFORE["AwaitingMembers/AwaitingMembers"]))
+    before = NetworkStatus.model_validate(from_stored(RELEASED_STATUSES["AwaitingMembers/AwaitingMembers"]))
     assert before.attempt is not None
     after = decide(observed(before, 1, ServiceState.OPEN)).status
     assert (after.attempt, after.recoveries) == (None, before.recoveries + 1)

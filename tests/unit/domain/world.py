@@ -25,7 +25,7 @@ UID = FIRST_UID
 __all__ = ["UID", "Service", "World", "digest"]
 
 
-class _Noted(History):
+class _RecordingHistory(History):
     """A history that records the results of decisions, and the pods that were deleted while CCF was running."""
 
     def __init__(self, nodes: int, machines: int, **spec: object) -> None:
@@ -95,7 +95,7 @@ class World:
     """
 
     def __init__(self, nodes: int = 3, **spec: object) -> None:
-        self.history = _Noted(nodes, 9, **spec)
+        self.history = _RecordingHistory(nodes, 9, **spec)
 
     # State
 

@@ -67,7 +67,7 @@ def pods_of(network: NetworkRef, **fields: Any) -> dict[Role, Pod]:
 OWN = pods_of(NETWORK)
 OPERATOR = Pod("ops", {"app.kubernetes.io/name": "ccf-operator", "app.kubernetes.io/instance": "ops"})
 TELLER = Pod("money", {"app": "teller"})
-STRANGERS = {
+UNRELATED_PODS = {
     "an application": Pod("money", {"app": "shop"}),
     "a teller of another namespace": replace(TELLER, namespace="elsewhere"),
     "a pod beside the operator": Pod("ops", {"app": "shop"}),
@@ -154,7 +154,9 @@ def test_unrelated_pods_reach_at_most_the_client_and_tunnel_ports(
 ) -> None:
     made = policy(clients, peers_use_operator_interface=earlier_nodes)
 
-    assert {who: open_to(made, source) for who, source in STRANGERS.items()} == dict.fromkeys(STRANGERS, ports)
+    assert {who: open_to(made, source) for who, source in UNRELATED_PODS.items()} == dict.fromkeys(
+        UNRELATED_PODS, ports
+    )
 
 
 def test_only_clients_in_the_spec_are_admitted() -> None:
@@ -165,7 +167,7 @@ def test_only_clients_in_the_spec_are_admitted() -> None:
 
 
 def test_policy_restricts_neither_other_pods_nor_egress() -> None:
-    assert all(reached(policy([]), TELLER, target) == PORTS for target in (OPERATOR, *STRANGERS.values()))
+    assert all(reached(policy([]), TELLER, target) == PORTS for target in (OPERATOR, *UNRELATED_PODS.values()))
     assert policy()["spec"]["policyTypes"] == ["Ingress"]
 
 

@@ -15,7 +15,7 @@ from ccf_operator.render.node_spec import NodeOrder
 from unit.render.orders import PLATFORM, order_of
 
 
-def rendered(order: NodeOrder) -> str:
+def config_digest(order: NodeOrder) -> str:
     """Return the configuration digest, and check that the pod and the ConfigMap have the same one."""
     [one] = {made["metadata"]["annotations"][labels.CONFIG_DIGEST] for made in node_objects(order)}
     return str(one)
@@ -24,7 +24,9 @@ def rendered(order: NodeOrder) -> str:
 @pytest.mark.parametrize("command", list(Command))
 def test_config_map_and_pod_share_a_digest_that_follows_the_configuration(command: Command) -> None:
     order = order_of(command)
-    assert rendered(order) != rendered(replace(order, platform=replace(PLATFORM, cluster_domain="another.example")))
+    assert config_digest(order) != config_digest(
+        replace(order, platform=replace(PLATFORM, cluster_domain="another.example"))
+    )
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.RECOVER])
@@ -45,6 +47,6 @@ def test_digest_ignores_values_that_can_change_while_a_node_is_created(
     command: Command, change: dict[str, Any]
 ) -> None:
     before = order_of(command)
-    assert rendered(before) == rendered(order_of(command, **change))
+    assert config_digest(before) == config_digest(order_of(command, **change))
     later = replace(before, configuration=("n9",), recovery_count=9, history_token="another", inputs=SpecReferences())
-    assert rendered(before) == rendered(later)
+    assert config_digest(before) == config_digest(later)

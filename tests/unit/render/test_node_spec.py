@@ -14,46 +14,46 @@ from ccf_operator.render.node_spec import NotRenderable, order
 from unit.render.orders import INPUTS, NETWORK, NODE, NOW, PLATFORM, order_of, spec, status
 
 
-def refused(wanted: NetworkStatus, inputs: SpecReferences = INPUTS, node: str = NODE) -> str:
+def render_error(wanted: NetworkStatus, inputs: SpecReferences = INPUTS, node: str = NODE) -> str:
     with pytest.raises(NotRenderable) as caught:
         order(PLATFORM, NETWORK, spec(), wanted, inputs, node)
     return str(caught.value)
 
 
 def test_node_without_a_record_is_not_rendered(wording) -> None:
-    assert refused(status(Command.START), node="bank-0a1b2-9") == wording
+    assert render_error(status(Command.START), node="bank-0a1b2-9") == wording
 
 
 def test_candidate_without_an_attempt_is_not_rendered(wording) -> None:
     orphan = status(Command.RECOVER)
     orphan.attempt = None
-    assert refused(orphan) == wording
+    assert render_error(orphan) == wording
 
 
 def test_candidate_without_a_lineage_is_not_rendered(wording) -> None:
     empty = status(Command.RECOVER)
     assert empty.attempt is not None
     empty.attempt.candidates[0].lineage = []
-    assert refused(empty) == wording
+    assert render_error(empty) == wording
 
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.RECOVER])
 def test_node_without_a_service_certificate_is_not_rendered(command: Command, wording) -> None:
     bare = status(command)
     bare.nodes[0].service_certificate = None
-    assert refused(bare) == wording
+    assert render_error(bare) == wording
 
 
 def test_joiner_without_a_join_address_is_not_rendered(wording) -> None:
     lonely = status(Command.JOIN)
     lonely.nodes[0].join_address = None
-    assert refused(lonely) == wording
+    assert render_error(lonely) == wording
 
 
 def test_first_node_with_missing_inputs_is_not_rendered(wording) -> None:
     missing = SpecReferences(problems=("ConfigMap constitution does not exist",))
-    assert missing.problems[0] in refused(status(Command.START), missing)
-    assert refused(status(Command.START), SpecReferences()) == wording
+    assert missing.problems[0] in render_error(status(Command.START), missing)
+    assert render_error(status(Command.START), SpecReferences()) == wording
 
 
 def test_candidate_gets_the_recovery_count_and_configuration_from_its_attempt() -> None:

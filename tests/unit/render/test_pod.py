@@ -169,7 +169,7 @@ def test_pod_has_the_settings_from_the_spec() -> None:
     assert {"key": "ledger", "operator": "Exists"} in manifest["spec"]["tolerations"]
 
 
-MORE = {
+CUSTOM_SETTINGS = {
     "labels": {"example.com/team": "ledgers", labels.NETWORK: "another"},
     "annotations": {"karpenter.sh/do-not-disrupt": "true", labels.NETWORK_UID: "another"},
     "runtimeClassName": "kata-cc",
@@ -179,7 +179,7 @@ MORE = {
 
 @pytest.mark.parametrize("command", Command)
 def test_custom_pod_settings_are_added_without_overriding_those_of_the_operator(command: Command) -> None:
-    plain, made = rendered(command), rendered(command, pods=MORE)
+    plain, made = rendered(command), rendered(command, pods=CUSTOM_SETTINGS)
     assert made["metadata"]["labels"] == {"example.com/team": "ledgers", **plain["metadata"]["labels"]}
     assert made["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"] == "true"
     assert made["metadata"]["annotations"][labels.NETWORK_UID] == plain["metadata"]["annotations"][labels.NETWORK_UID]

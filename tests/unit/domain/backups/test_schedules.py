@@ -64,7 +64,7 @@ def test_a_refused_backup_stays_due():
     assert record_refusal(later, decide_schedule(later), "exceeded quota").status == refused.status
 
 
-def of(service, recoveries=0, first="a"):
+def of_service(service, recoveries=0, first="a"):
     return {"service_key": service, "recovery_count": recoveries, "first_service_key": first}
 
 
@@ -75,9 +75,17 @@ def of(service, recoveries=0, first="a"):
         pytest.param(backup(9, "2.20"), [backup(10, "2.15")], id="later backup of a lagging node"),
         pytest.param(backup(10), [backup(9, completed=hour(30))], id="idle network"),
         pytest.param(backup(9), [backup(10, "2.20", "Damaged"), backup(11, "2.30", "NotRead")], id="not verified"),
-        pytest.param(backup(10, "4.8", **of("b", 1)), [backup(9, "2.90", **of("a"))], id="recovery with a loss"),
-        pytest.param(backup(10, "4.8", **of("d", 1)), [backup(9, "9.90", **of("c", 2))], id="restored older backup"),
-        pytest.param(backup(10, "2.5", **of("x", 0, "x")), [backup(9, "2.90", **of("a"))], id="recreated network"),
+        pytest.param(
+            backup(10, "4.8", **of_service("b", 1)), [backup(9, "2.90", **of_service("a"))], id="recovery with a loss"
+        ),
+        pytest.param(
+            backup(10, "4.8", **of_service("d", 1)),
+            [backup(9, "9.90", **of_service("c", 2))],
+            id="restored older backup",
+        ),
+        pytest.param(
+            backup(10, "2.5", **of_service("x", 0, "x")), [backup(9, "2.90", **of_service("a"))], id="recreated network"
+        ),
     ],
 )
 def test_the_ledger_decides_which_backup_is_newest(winner, others):
@@ -87,8 +95,11 @@ def test_the_ledger_decides_which_backup_is_newest(winner, others):
 
 
 def test_manual_backups_are_ordered_by_position_within_the_current_service():
-    scheduled, recovered = backup(10, "2.20", **of("a")), backup("manual", "4.30", completed=hour(1), **of("b", 1))
-    abandoned = backup("abandoned", "9.90", **of("c", 2))
+    scheduled, recovered = (
+        backup(10, "2.20", **of_service("a")),
+        backup("manual", "4.30", completed=hour(1), **of_service("b", 1)),
+    )
+    abandoned = backup("abandoned", "9.90", **of_service("c", 2))
     assert newest([scheduled, recovered]) is recovered
     assert newest([scheduled, recovered, abandoned], "b") is recovered
 

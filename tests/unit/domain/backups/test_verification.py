@@ -15,14 +15,14 @@ from unit.domain.backups.given import WANTED, backup_pod, condition, decide, net
 from unit.domain.given import at
 
 WEEK = 7 * 86400
-WHOLE = BackupReport(TxID(2, 90), 1, "key", manifest_digest="as made", bytes=100, verified=True)
+INTACT = BackupReport(TxID(2, 90), 1, "key", manifest_digest="as made", bytes=100, verified=True)
 
 
-def made() -> CCFBackupStatus:
-    return decide(decide().status, backup_pod(dump_report(WHOLE))).status
+def completed_backup() -> CCFBackupStatus:
+    return decide(decide().status, backup_pod(dump_report(INTACT))).status
 
 
-def read_back(status: CCFBackupStatus, report: BackupReport, now: float = WEEK, **fields: Any) -> BackupPlan:
+def run_verification(status: CCFBackupStatus, report: BackupReport, now: float = WEEK, **fields: Any) -> BackupPlan:
     begun = decide(status, now=now, **fields)
     assert isinstance(begun.create, StartVerifier)
     return decide(begun.status, backup_pod(dump_report(report), name=begun.create.pod), now=now, **fields)
@@ -44,24 +44,24 @@ def test_backup_is_verified_again_on_request_or_after_the_interval(
     options: dict[str, str], asked: str | None, after: int, is_read: bool
 ) -> None:
     wanted = CCFBackupSpec.model_validate(WANTED.model_dump() | options)
-    assert (decide(made(), now=after, spec=wanted, verify_request=asked).create is not None) is is_read
+    assert (decide(completed_backup(), now=after, spec=wanted, verify_request=asked).create is not None) is is_read
 
 
 @pytest.mark.parametrize(
     ("report", "verdict"),
     [
-        (WHOLE, ("True", "Whole")),
+        (INTACT, ("True", "Whole")),
         (BackupReport(verified=False, problem="ledger_1-42.committed is gone"), ("False", "Damaged")),
-        (replace(WHOLE, tx_id=TxID(2, 42)), ("False", "Damaged")),
-        (replace(WHOLE, service_key="another"), ("False", "Damaged")),
-        (replace(WHOLE, manifest_digest="another"), ("False", "Damaged")),
+        (replace(INTACT, tx_id=TxID(2, 42)), ("False", "Damaged")),
+        (replace(INTACT, service_key="another"), ("False", "Damaged")),
+        (replace(INTACT, manifest_digest="another"), ("False", "Damaged")),
     ],
     ids=["whole", "a chunk is gone", "cut short", "exchanged", "edited"],
 )
 def test_backup_is_damaged_unless_verification_matches_the_original_copy(
     report: BackupReport, verdict: tuple[str, str]
 ) -> None:
-    plan = read_back(made(), report)
+    plan = run_verification(completed_backup(), report)
     assert condition(plan, BackupCondition.VERIFIED) == verdict
     assert (plan.status.tx_id, plan.status.service_key, plan.status.verified_at) == (TxID(2, 90), "key", at(WEEK))
     assert len(plan.delete) == 1
@@ -69,34 +69,34 @@ def test_backup_is_damaged_unless_verification_matches_the_original_copy(
 
 
 def test_unreachable_storage_is_retried_and_does_not_mark_the_backup_as_damaged() -> None:
-    plan = read_back(made(), BackupReport(problem="timed out", failure=Failure.STORE_UNREACHABLE))
+    plan = run_verification(completed_backup(), BackupReport(problem="timed out", failure=Failure.STORE_UNREACHABLE))
     assert (condition(plan, BackupCondition.VERIFIED), plan.status.verified_at) == (("True", "Whole"), at(0))
-    [event] = backup_events(made(), plan.status)
+    [event] = backup_events(completed_backup(), plan.status)
     assert event.reason == "VerificationFailed"
     assert all(data in event.message for data in ("StoreUnreachable", "timed out"))
     assert decide(plan.status, now=WEEK + 29).create is None
-    assert read_back(plan.status, WHOLE, now=WEEK + 30).status.verification.problem is None
+    assert run_verification(plan.status, INTACT, now=WEEK + 30).status.verification.problem is None
 
 
 def test_each_request_triggers_one_verification_that_starts_after_it() -> None:
-    begun = decide(made(), verify_request="first")
+    begun = decide(completed_backup(), verify_request="first")
     assert isinstance(begun.create, StartVerifier)
     assert decide(begun.status, verify_request="first") == begun, "an operator that ended before the pod was made"
-    ended = decide(begun.status, backup_pod(dump_report(WHOLE), name=begun.create.pod), verify_request="second")
-    again = read_back(ended.status, WHOLE, now=1, verify_request="second")
+    ended = decide(begun.status, backup_pod(dump_report(INTACT), name=begun.create.pod), verify_request="second")
+    again = run_verification(ended.status, INTACT, now=1, verify_request="second")
     assert decide(again.status, now=2, verify_request="second").create is None
 
 
 def test_verifier_that_cannot_start_is_reported_and_the_backup_stays_complete(wording) -> None:
-    refused = record_refusal(decide(made(), now=WEEK).status, "exceeded quota", at(WEEK))
-    alone = decide(made(), now=WEEK, network=None).status
+    refused = record_refusal(decide(completed_backup(), now=WEEK).status, "exceeded quota", at(WEEK))
+    alone = decide(completed_backup(), now=WEEK, network=None).status
     for status, why in ((refused, "exceeded quota"), (alone, "bank")):
         assert why in (status.verification.problem or "")
         assert status.verification.problem == wording
-        assert status.conditions == made().conditions
+        assert status.conditions == completed_backup().conditions
 
 
 @pytest.mark.parametrize("busy", [{"another_is_being_verified": True}, {"network": network(phase=Phase.RECOVERING)}])
 def test_only_periodic_verification_waits_for_a_recovery_or_another_verification(busy: dict[str, Any]) -> None:
-    assert decide(made(), now=WEEK, **busy).create is None
-    assert decide(made(), now=WEEK, verify_request="now", **busy).create is not None
+    assert decide(completed_backup(), now=WEEK, **busy).create is None
+    assert decide(completed_backup(), now=WEEK, verify_request="now", **busy).create is not None

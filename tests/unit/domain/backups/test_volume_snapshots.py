@@ -15,8 +15,8 @@ from unit.domain.backups.given import backup_pod, condition, decide, network
 from unit.domain.given import at, spec
 
 TO_SNAPSHOT = CCFBackupSpec.model_validate({"network": "bank", "destination": {"volumeSnapshot": {}}})
-ASKED = VolumeSnapshotView("first", "of the snapshot", backup_uid="uid")
-READY = replace(ASKED, taken=True, ready=True)
+REQUESTED = VolumeSnapshotView("first", "of the snapshot", backup_uid="uid")
+READY = replace(REQUESTED, taken=True, ready=True)
 
 
 def plan_with(snapshot: VolumeSnapshotView, now: float = 0) -> BackupPlan:
@@ -37,12 +37,12 @@ def test_snapshot_waits_during_a_recovery() -> None:
 @pytest.mark.parametrize(
     ("snapshot", "after", "reason"),
     [
-        (ASKED, 600, "Copying"),
-        (ASKED, 601, "Failed"),
-        (replace(ASKED, error="busy"), 1, "Copying"),
-        (replace(ASKED, taken=True), 86400, "Copying"),
-        (replace(ASKED, taken=True, error="upload failed"), 601, "Copying"),
-        (replace(ASKED, taken=True), 2 * 86400, "Failed"),
+        (REQUESTED, 600, "Copying"),
+        (REQUESTED, 601, "Failed"),
+        (replace(REQUESTED, error="busy"), 1, "Copying"),
+        (replace(REQUESTED, taken=True), 86400, "Copying"),
+        (replace(REQUESTED, taken=True, error="upload failed"), 601, "Copying"),
+        (replace(REQUESTED, taken=True), 2 * 86400, "Failed"),
         (READY, 86400, "Copied"),
         (replace(READY, backup_uid="of an earlier backup"), 0, "Failed"),
     ],
@@ -55,7 +55,7 @@ def test_backup_reason_follows_the_state_and_age_of_the_snapshot(
 
 def test_deadline_starts_only_when_the_snapshot_is_created() -> None:
     late = decide(decide(spec=TO_SNAPSHOT).status, spec=TO_SNAPSHOT, now=3600)
-    assert condition(decide(late.status, spec=TO_SNAPSHOT, volume_snapshot=ASKED, now=3602))[1] == "Copying"
+    assert condition(decide(late.status, spec=TO_SNAPSHOT, volume_snapshot=REQUESTED, now=3602))[1] == "Copying"
 
 
 def test_rejected_snapshot_is_retried_on_another_volume_after_a_delay() -> None:

@@ -39,9 +39,9 @@ from unit.domain.given import (
 
 RETAIN = PersistentVolumeView("pv-v-a", "uid-pv", "Retain", claim=("default", "v-a"), claim_uid="uid-v-a")
 DELETE = replace(RETAIN, reclaim_policy="Delete")
-GOING = claim("v-a", deleting=True)
-KEEP = """kubectl patch pv pv-v-a -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'"""
-AGAIN = """kubectl patch pv pv-v-a --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'"""
+TERMINATING = claim("v-a", deleting=True)
+RETAIN_COMMAND = """kubectl patch pv pv-v-a -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'"""
+REBIND_COMMAND = """kubectl patch pv pv-v-a --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'"""
 
 
 def running(**fields: Any) -> NetworkStatus:
@@ -66,17 +66,21 @@ def test_no_deletion_is_reported_for_a_bound_pvc() -> None:
 @pytest.mark.parametrize(
     ("found", "pv", "reason", "remedy"),
     [
-        pytest.param(GOING, DELETE, DeletionReason.CLAIMS_TERMINATING, KEEP, id="a claim and its volume go"),
-        pytest.param(GOING, None, DeletionReason.CLAIMS_TERMINATING, KEEP, id="a claim goes, who knows more"),
-        pytest.param(GOING, RETAIN, DeletionReason.CLAIMS_TERMINATING, None, id="a claim goes, its volume stays"),
-        pytest.param(None, RETAIN, DeletionReason.VOLUMES_MISSING, AGAIN, id="gone, and its volume there"),
+        pytest.param(
+            TERMINATING, DELETE, DeletionReason.CLAIMS_TERMINATING, RETAIN_COMMAND, id="a claim and its volume go"
+        ),
+        pytest.param(
+            TERMINATING, None, DeletionReason.CLAIMS_TERMINATING, RETAIN_COMMAND, id="a claim goes, who knows more"
+        ),
+        pytest.param(TERMINATING, RETAIN, DeletionReason.CLAIMS_TERMINATING, None, id="a claim goes, its volume stays"),
+        pytest.param(None, RETAIN, DeletionReason.VOLUMES_MISSING, REBIND_COMMAND, id="gone, and its volume there"),
         pytest.param(None, None, DeletionReason.VOLUMES_MISSING, None, id="both gone"),
         pytest.param(claim("v-a", phase="Lost"), None, DeletionReason.VOLUMES_MISSING, "", id="volume gone"),
         pytest.param(
             claim("v-a"), replace(RETAIN, deleting=True), DeletionReason.VOLUMES_TERMINATING, "", id="volume goes"
         ),
         pytest.param(
-            claim("v-a", uid="new", phase="Pending"), RETAIN, DeletionReason.CLAIMS_REPLACED, AGAIN, id="waits"
+            claim("v-a", uid="new", phase="Pending"), RETAIN, DeletionReason.CLAIMS_REPLACED, REBIND_COMMAND, id="waits"
         ),
         pytest.param(
             claim("v-a", uid="new", phase="Pending"),
@@ -123,12 +127,12 @@ def test_terminating_host_is_reported_and_does_not_block_a_recovery(wording) -> 
 
 
 def test_terminating_namespace_takes_precedence_over_other_deletions(wording) -> None:
-    taken = find_deletion(context_with(GOING, DELETE, namespace_terminating=True))
+    taken = find_deletion(context_with(TERMINATING, DELETE, namespace_terminating=True))
     assert taken is not None
     assert taken.reason is DeletionReason.NAMESPACE_TERMINATING
     assert "pv-v-a" in taken.message
     assert taken.message == wording
-    assert KEEP in taken.remedy
+    assert RETAIN_COMMAND in taken.remedy
 
 
 def test_missing_pvc_is_reported_only_if_a_recovery_needs_it() -> None:
@@ -144,7 +148,7 @@ def test_missing_pvc_is_reported_only_if_a_recovery_needs_it() -> None:
 
 
 def test_deletion_event_is_repeated_only_for_additional_objects() -> None:
-    taken = find_deletion(context_with(GOING, DELETE))
+    taken = find_deletion(context_with(TERMINATING, DELETE))
     assert taken is not None
     assert [event.reason for event in deletion_events(None, taken)] == ["ClaimsTerminating"]
     assert not [*deletion_events(taken.reported(), taken)]
@@ -152,7 +156,7 @@ def test_deletion_event_is_repeated_only_for_additional_objects() -> None:
 
 
 def test_recovery_waits_if_no_volume_is_readable_but_one_may_return() -> None:
-    assert deletion_blocking_recovery(context_with(GOING), ["v-a"]) is not None
+    assert deletion_blocking_recovery(context_with(TERMINATING), ["v-a"]) is not None
     assert deletion_blocking_recovery(context_with(None), ["v-a"]) is not None
     assert deletion_blocking_recovery(context_with(claim("v-a")), ["v-a"]) is None
     assert deletion_blocking_recovery(context_with(None, None), ["v-a"]) is None, (
@@ -160,24 +164,24 @@ def test_recovery_waits_if_no_volume_is_readable_but_one_may_return() -> None:
     )
     assert deletion_blocking_recovery(context_with(claim("v-a"), namespace_terminating=True), ["v-a"]) is not None
     both = running(volumes=[volume("v-a"), volume("v-b")])
-    ctx = context(both, claims={"v-a": GOING, "v-b": claim("v-b")})
+    ctx = context(both, claims={"v-a": TERMINATING, "v-b": claim("v-b")})
     assert deletion_blocking_recovery(ctx, ["v-a", "v-b"]) is None
     assert [can_be_read(ctx, name) for name in ("v-a", "v-b", "v-c")] == [False, True, False]
 
 
 def test_deletion_advice_is_appended_to_the_required_member_action() -> None:
-    taken = Deletion(DeletionReason.CLAIMS_TERMINATING, frozenset(), "", KEEP)
+    taken = Deletion(DeletionReason.CLAIMS_TERMINATING, frozenset(), "", RETAIN_COMMAND)
     members = for_members(ActionKind.TRUST_OR_REMOVE_NODES, Step("members: propose"), command="kubectl ccf trust bank")
     asked = add_deletion_advice(members, taken)
     assert asked.next_step.startswith("members: propose")
-    assert KEEP in asked.next_step
+    assert RETAIN_COMMAND in asked.next_step
     assert asked.required == members.required
-    assert add_deletion_advice(Message(), taken).next_step == KEEP
+    assert add_deletion_advice(Message(), taken).next_step == RETAIN_COMMAND
     assert add_deletion_advice(Message(), None).next_step == ""
 
 
 def test_terminating_pvc_is_reported_while_its_pod_runs() -> None:
-    ctx = context_with(GOING, DELETE, pods={"a": pod("a")})
+    ctx = context_with(TERMINATING, DELETE, pods={"a": pod("a")})
     assert find_deletion(ctx) is not None
 
 
@@ -202,7 +206,7 @@ def test_running_node_need_not_release_its_pvc_while_other_pvcs_are_being_recrea
             volume("v-b", persistent_volume="pv-v-b", retained_since=START),
         ],
     )
-    claims = {"v-a": GOING, **({"v-b": other} if other is not None else {})}
+    claims = {"v-a": TERMINATING, **({"v-b": other} if other is not None else {})}
     volumes = {"pv-v-a": RETAIN, **({pv: replace(RETAIN, name=pv)} if pv is not None else {})}
     pods = {"a": pod("a", labels={labels.VOLUME: "v-a"})}
     assert in_the_way(context(of, after=60, claims=claims, persistent_volumes=volumes, pods=pods)) == in_way
@@ -211,12 +215,14 @@ def test_running_node_need_not_release_its_pvc_while_other_pvcs_are_being_recrea
 def test_terminating_pvc_that_holds_a_pod_is_reported_even_if_recovery_does_not_need_it() -> None:
     of = status(record("a", ended=end()), volumes=[volume("v-a")])
     held = {"a": pod("a", labels={labels.VOLUME: "v-a"})}
-    taken = find_deletion(context_with(GOING, DELETE, of, pods=held))
+    taken = find_deletion(context_with(TERMINATING, DELETE, of, pods=held))
     assert taken is not None
     assert taken.reason is DeletionReason.CLAIMS_TERMINATING
-    assert KEEP in taken.remedy
-    assert find_deletion(context_with(GOING, DELETE, of)) is None
-    assert find_deletion(context_with(GOING, RETAIN, of, pods=held)) is not None, "it is kept for some seconds more"
+    assert RETAIN_COMMAND in taken.remedy
+    assert find_deletion(context_with(TERMINATING, DELETE, of)) is None
+    assert find_deletion(context_with(TERMINATING, RETAIN, of, pods=held)) is not None, (
+        "it is kept for some seconds more"
+    )
 
 
 @pytest.mark.parametrize(
@@ -242,8 +248,10 @@ def test_pvc_blocked_by_a_stale_claim_ref_is_reported_without_a_status_record(
 ) -> None:
     forgot = status(volumes=[])
     taken = find_deletion(context_with(found, pv, forgot))
-    assert (taken is not None and AGAIN in taken.remedy and taken.reason is DeletionReason.CLAIMS_REPLACED) is told
+    assert (
+        taken is not None and REBIND_COMMAND in taken.remedy and taken.reason is DeletionReason.CLAIMS_REPLACED
+    ) is told
     older = find_deletion(context_with(found, pv, status(volumes=[volume("v-a", uid=None)])))
-    assert (older is not None and AGAIN in older.remedy) is told
+    assert (older is not None and REBIND_COMMAND in older.remedy) is told
     ignored = status(volumes=[], ignored=["new"])
     assert find_deletion(context_with(found, pv, ignored)) is None

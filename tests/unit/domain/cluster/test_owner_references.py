@@ -17,13 +17,13 @@ OWNERLESS = pod("b", has_controller=False)
 THEIRS = pod("c", owner_uid="uid-of-another", has_controller=False)
 
 
-def wanted(**observed: Any) -> list[Effect]:
+def owner_effects(**observed: Any) -> list[Effect]:
     return list(missing_owner_references(context(status(), **observed).observation))
 
 
 def test_missing_owner_references_are_restored_in_one_reconcile() -> None:
     pods = {one.name: one for one in (OWNED, OWNERLESS, THEIRS)}
-    assert wanted(pods=pods, ownerless_config_maps={"b": "uid-of-b", "a": "uid-of-a"}) == [
+    assert owner_effects(pods=pods, ownerless_config_maps={"b": "uid-of-b", "a": "uid-of-a"}) == [
         SetOwnerReference("Pod", "b", "uid-b"),
         SetOwnerReference("ConfigMap", "a", "uid-of-a"),
         SetOwnerReference("ConfigMap", "b", "uid-of-b"),

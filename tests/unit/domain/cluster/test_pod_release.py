@@ -20,7 +20,7 @@ def holder(**fields: Any) -> PodView:
     return pod("a", ccf=ended_container(), labels={labels.VOLUME: "v-a"}, **fields)
 
 
-def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **observed: Any) -> bool:
+def is_pod_held(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **observed: Any) -> bool:
     """Return whether a pod that uses the terminating PVC v-a is still held after ten seconds."""
     known = volume("v-a", retained_since=at(since) if since is not None else None)
     of = status(record("a", ended=end()), volumes=[known])
@@ -43,13 +43,13 @@ def kept(found: dict[str, PersistentVolumeView | None], *, since: float | None =
 def test_pod_holds_a_terminating_pvc_unless_the_volume_is_retained(
     found: dict[str, PersistentVolumeView | None], is_kept: bool
 ) -> None:
-    assert kept(found) is is_kept
+    assert is_pod_held(found) is is_kept
 
 
 def test_retain_policy_is_trusted_only_after_the_propagation_delay() -> None:
-    assert kept({"pv-v-a": RETAIN}, since=None)
-    assert kept({"pv-v-a": RETAIN}, since=10.1 - PROPAGATION.total_seconds())
-    assert not kept({"pv-v-a": RETAIN}, since=10 - PROPAGATION.total_seconds())
+    assert is_pod_held({"pv-v-a": RETAIN}, since=None)
+    assert is_pod_held({"pv-v-a": RETAIN}, since=10.1 - PROPAGATION.total_seconds())
+    assert not is_pod_held({"pv-v-a": RETAIN}, since=10 - PROPAGATION.total_seconds())
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_retain_policy_is_trusted_only_after_the_propagation_delay() -> None:
     ],
 )
 def test_pod_is_not_held_if_that_would_protect_no_ledger(observed: dict[str, Any]) -> None:
-    assert not kept({"pv-v-a": DELETE}, **observed)
+    assert not is_pod_held({"pv-v-a": DELETE}, **observed)
 
 
 def test_scanner_pod_also_holds_a_terminating_pvc() -> None:

@@ -11,7 +11,7 @@ from ccf_operator.model.digests import digest
 from unit.domain.world import UID, World
 
 
-def lost() -> World:
+def with_possible_loss() -> World:
     """A network that has lost two of its three volumes, and then all its nodes."""
     world = World().running()
     for name in sorted(world.claims)[1:]:
@@ -33,14 +33,14 @@ def approved_loss(world: World) -> list[str]:
     return world.attempt.approved_loss
 
 
-def awaiting(world: World) -> Attempt:
+def awaiting_approval(world: World) -> Attempt:
     attempt = world.status.attempt
     assert attempt is not None
     assert attempt.phase is AttemptPhase.AWAITING_APPROVAL
     return attempt
 
 
-def ready() -> World:
+def manual_recovery() -> World:
     """A network in mode Manual whose three candidates have recovered."""
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())
@@ -49,8 +49,8 @@ def ready() -> World:
 
 
 def test_recovery_with_possible_data_loss_continues_only_after_approval(wording) -> None:
-    world = lost()
-    attempt = awaiting(world)
+    world = with_possible_loss()
+    attempt = awaiting_approval(world)
     assert world.phase() is Phase.BLOCKED
     assert attempt.possible_loss
     assert attempt.token in world.status.next_step
@@ -81,8 +81,8 @@ def test_lossless_recovery_records_no_approved_loss() -> None:
 
 
 def test_manual_mode_chooses_no_winner_before_approval() -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     assert attempt.possible_loss == []
     assert attempt.winner is None
     world.decide(Action.APPROVE, attempt.token)
@@ -92,46 +92,46 @@ def test_manual_mode_chooses_no_winner_before_approval() -> None:
 
 @pytest.mark.parametrize("token", ["", "nonsense", "1-00000000-00000000"])
 def test_a_wrong_token_approves_nothing(token: str) -> None:
-    world = lost()
-    decision = world.decide(Action.APPROVE, token or awaiting(world).token.rpartition("-")[0])
+    world = with_possible_loss()
+    decision = world.decide(Action.APPROVE, token or awaiting_approval(world).token.rpartition("-")[0])
     world.settle()
     assert world.answer(decision) == "Refused"
-    assert awaiting(world).approval is None
+    assert awaiting_approval(world).approval is None
 
 
 def test_approval_token_is_refused_after_the_possible_loss_changes() -> None:
-    world = ready()
-    token = awaiting(world).token
-    attempt = awaiting(world)
+    world = manual_recovery()
+    token = awaiting_approval(world).token
+    attempt = awaiting_approval(world)
     world.decide(Action.EXCLUDE, token, volume=attempt.candidates[0].volume)
     world.settle()
     world.decide(Action.EXCLUDE, token, volume=attempt.candidates[1].volume)
     world.settle()
-    assert awaiting(world).possible_loss
+    assert awaiting_approval(world).possible_loss
     decision = world.decide(Action.APPROVE, token)
     world.settle()
     assert world.answer(decision) == "Refused"
-    assert awaiting(world).approval is None
-    assert awaiting(world).token in world.answered[decision][0][1]
+    assert awaiting_approval(world).approval is None
+    assert awaiting_approval(world).token in world.answered[decision][0][1]
 
 
 def test_loss_that_grows_after_approval_requires_a_new_approval(wording) -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     world.decide(Action.APPROVE, attempt.token)
     for candidate in attempt.candidates[:2]:
         world.decide(Action.EXCLUDE, attempt.token, volume=candidate.volume)
     world.settle()
-    assert awaiting(world).approval is not None
-    assert awaiting(world).winner is None
-    assert awaiting(world).approval.decision in world.status.message
+    assert awaiting_approval(world).approval is not None
+    assert awaiting_approval(world).winner is None
+    assert awaiting_approval(world).approval.decision in world.status.message
     assert world.status.message == wording
 
 
 def test_approval_token_of_an_earlier_release_stays_valid() -> None:
     """Version 0.1.0 derived the token from the text that described the possible loss."""
-    world = lost()
-    attempt = awaiting(world)
+    world = with_possible_loss()
+    attempt = awaiting_approval(world)
     best = best_candidate(attempt)
     assert best is not None
     attempt.possible_loss = [
@@ -147,8 +147,8 @@ def test_approval_token_of_an_earlier_release_stays_valid() -> None:
 
 
 def test_approval_with_the_same_loss_text_but_another_token_does_not_apply() -> None:
-    world = lost()
-    attempt = awaiting(world)
+    world = with_possible_loss()
+    attempt = awaiting_approval(world)
     best = best_candidate(attempt)
     assert best is not None
     attempt.approval = Approval(
@@ -161,18 +161,18 @@ def test_approval_with_the_same_loss_text_but_another_token_does_not_apply() -> 
         possible_loss=attempt.possible_loss,
     )
     world.settle()
-    assert awaiting(world).winner is None
+    assert awaiting_approval(world).winner is None
 
 
 def test_token_of_a_previous_attempt_is_refused() -> None:
-    world = ready()
-    first = awaiting(world)
+    world = manual_recovery()
+    first = awaiting_approval(world)
     world.decide(Action.ABORT, first.token)
     world.settle()
     assert world.status.paused is not None
     world.decide(Action.RESUME, world.status.paused.token)
     world.settle()
-    assert awaiting(world).number == first.number + 1
+    assert awaiting_approval(world).number == first.number + 1
     late = [
         world.decide(action, first.token, volume=volume)
         for action, volume in [
@@ -184,19 +184,19 @@ def test_token_of_a_previous_attempt_is_refused() -> None:
     ]
     world.settle()
     assert {world.answer(name) for name in late} == {"Refused"}
-    assert awaiting(world).number == first.number + 1
+    assert awaiting_approval(world).number == first.number + 1
 
 
 def test_an_excluded_volume_is_neither_chosen_nor_counted() -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     excluded = attempt.candidates[0]
     world.decide(Action.EXCLUDE, attempt.token, volume=excluded.volume)
     world.settle()
-    found = next(c for c in awaiting(world).candidates if c.volume == excluded.volume)
+    found = next(c for c in awaiting_approval(world).candidates if c.volume == excluded.volume)
     assert found.result is CandidateResult.EXCLUDED
     assert excluded.node not in world.living()
-    world.decide(Action.APPROVE, awaiting(world).token)
+    world.decide(Action.APPROVE, awaiting_approval(world).token)
     world.settle()
     assert winner_of(world).volume != excluded.volume
 
@@ -214,18 +214,18 @@ def test_nothing_is_started_on_a_volume_that_was_excluded_before_it_was_fenced()
     world.step()
     world.kill(silent)
     world.settle()
-    assert awaiting(world).number == attempt.number
+    assert awaiting_approval(world).number == attempt.number
     assert all(r.volume != volume for r in world.status.nodes if r.attempt == attempt.number)
 
 
 def test_the_pinned_volume_is_chosen() -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     last = attempt.candidates[-1]
     world.decide(Action.PIN, attempt.token, volume=last.volume)
     world.settle()
-    assert awaiting(world).possible_loss == []
-    world.decide(Action.APPROVE, awaiting(world).token)
+    assert awaiting_approval(world).possible_loss == []
+    world.decide(Action.APPROVE, awaiting_approval(world).token)
     world.settle()
     assert winner_of(world).volume == last.volume
 
@@ -246,14 +246,14 @@ def test_pinning_a_lagging_volume_requires_approval_even_in_automatic_mode(wordi
     assert attempt is not None
     world.decide(Action.PIN, attempt.token, volume=pod.volume)
     world.settle()
-    assert any(pod.volume in loss for loss in awaiting(world).possible_loss)
-    assert awaiting(world).possible_loss == wording
-    assert awaiting(world).winner is None
+    assert any(pod.volume in loss for loss in awaiting_approval(world).possible_loss)
+    assert awaiting_approval(world).possible_loss == wording
+    assert awaiting_approval(world).winner is None
 
 
 def test_abort_stops_all_nodes_and_pauses_recovery_until_a_resume() -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     decision = world.decide(Action.ABORT, attempt.token, reason="the machines come back tonight")
     world.settle()
     assert world.answer(decision) == "Applied"
@@ -270,12 +270,12 @@ def test_abort_stops_all_nodes_and_pauses_recovery_until_a_resume() -> None:
     assert world.status.attempt is None
     world.decide(Action.RESUME, paused.token)
     world.settle()
-    assert awaiting(world).number == attempt.number + 1
+    assert awaiting_approval(world).number == attempt.number + 1
 
 
 def test_abort_is_refused_after_members_accept_the_recovered_service() -> None:
-    world = ready()
-    token = awaiting(world).token
+    world = manual_recovery()
+    token = awaiting_approval(world).token
     world.decide(Action.APPROVE, token)
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS
@@ -302,8 +302,8 @@ def test_abort_keeps_the_commits_of_a_service_that_opened_between_reconciles() -
     assert world.status.paused is not None
     world.decide(Action.RESUME, world.status.paused.token)
     world.settle()
-    assert awaiting(world).base_attempt == attempt.number
-    assert max(c.tx_id for c in awaiting(world).candidates if c.tx_id) == committed
+    assert awaiting_approval(world).base_attempt == attempt.number
+    assert max(c.tx_id for c in awaiting_approval(world).candidates if c.tx_id) == committed
 
 
 @pytest.mark.parametrize("passes", [1, 2, 3, 4, 60])
@@ -342,7 +342,7 @@ def test_abandoning_a_possibly_opened_service_requires_approval() -> None:
         del world.claims[volume]
     world.settle()
     assert world.status.reason == "MayHaveOpened"
-    asked = awaiting(world)
+    asked = awaiting_approval(world)
     assert asked.token in world.status.next_step
     decision = world.decide(Action.APPROVE, asked.token)
     world.settle()
@@ -358,8 +358,8 @@ def test_abandoning_a_possibly_opened_service_requires_approval() -> None:
 
 
 def test_decision_is_applied_once_despite_repeated_operator_crashes() -> None:
-    world = ready()
-    attempt = awaiting(world)
+    world = manual_recovery()
+    attempt = awaiting_approval(world)
     decision = world.decide(Action.ABORT, attempt.token)
     for _ in range(3):
         world.step(crash_after=0)
@@ -373,7 +373,7 @@ def test_decision_is_applied_once_despite_repeated_operator_crashes() -> None:
 
 
 def test_old_decision_records_are_pruned_only_after_their_results_are_written() -> None:
-    world = ready()
+    world = manual_recovery()
     for _ in range(30):
         world.decide(Action.APPROVE, "nonsense")
     world.step(crash_after=0)
@@ -393,10 +393,10 @@ def test_possible_loss_names_the_ledgers_that_show_the_service_was_opened(wordin
     world.kill(*world.living())
     del world.claims[gone], world.claims[other]
     world.settle()
-    world.decide(Action.PIN, awaiting(world).token, volume=gone)
+    world.decide(Action.PIN, awaiting_approval(world).token, volume=gone)
     world.settle()
     assert world.status.reason == "MayHaveOpened"
-    losses = awaiting(world).possible_loss
+    losses = awaiting_approval(world).possible_loss
     assert any(kept in loss for loss in losses)
     assert not any(other in loss for loss in losses)
     assert losses == wording

@@ -39,7 +39,7 @@ PEMS = {name: generate_operator_member(name).certificate_pem for name in ("alice
 IDS = {name: member_id(pem) for name, pem in PEMS.items()}
 SERVICE, OTHER, BEFORE = (generate_operator_member(name).certificate_pem for name in ("new", "other", "old"))
 KEY, BASE = key_fingerprint(SERVICE), key_fingerprint(BEFORE)
-KNOWN = replace(inputs(), members=tuple(MemberFiles(name, pem, None, None, None) for name, pem in PEMS.items()))
+INPUTS = replace(inputs(), members=tuple(MemberFiles(name, pem, None, None, None) for name, pem in PEMS.items()))
 
 
 def unopened() -> NetworkStatus:
@@ -56,30 +56,30 @@ def recovering(phase: AttemptPhase = AttemptPhase.AWAITING_MEMBERS, **fields: An
     return status(*nodes, phase=Phase.AWAITING_MEMBERS, attempt=known)
 
 
-def waits(**fields: Any) -> dict[str, Any]:
+def awaiting_vote(**fields: Any) -> dict[str, Any]:
     """Return the response fields of a recovered service that the members have not accepted yet."""
     return {"key": KEY, "status": "Recovering", "state": "PartOfPublicNetwork", **fields}
 
 
 def accepted() -> dict[str, Any]:
-    return waits(status="WaitingForRecoveryShares")
+    return awaiting_vote(status="WaitingForRecoveryShares")
 
 
 def observe(of: NetworkStatus, **observed: Any) -> Observation:
-    said = {"key": KEY, "status": "Opening"} if of.attempt is None else waits()
-    return observation(of, **{"answers": quorum("a", "b", **said), "inputs": KNOWN, **observed})
+    said = {"key": KEY, "status": "Opening"} if of.attempt is None else awaiting_vote()
+    return observation(of, **{"answers": quorum("a", "b", **said), "inputs": INPUTS, **observed})
 
 
-def kept(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
+def next_governance(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
     """Return the next governance status. By default, the governance query and the nodes see the same service status."""
-    context = Draft.of(_of_this_pass(observe(of, **observed)))
+    context = Draft.of(_with_service_status(observe(of, **observed)))
     view = view_service(context, context.status.service.public_key, context.status.nodes)
     winner = context.status.attempt.winner if context.status.attempt is not None else None
     again = view_service(context, winner.public_key, context.status.nodes) if winner is not None else None
     return updated_governance(context, view, again)
 
 
-def _of_this_pass(observed: Observation) -> Observation:
+def _with_service_status(observed: Observation) -> Observation:
     said, network = observed.governance, observed.answers["a"].network
     if said is None or said.service_status is not None or network is None:
         return observed
@@ -103,22 +103,22 @@ ACCEPTING = gov_api.transition_service_to_open(SERVICE, BEFORE)
 # Which node is queried
 
 
-def asked(observed: Observation) -> str | None:
+def queried_node(observed: Observation) -> str | None:
     node = governance_target(observed)
     return node.name if node is not None else None
 
 
 def test_governance_is_queried_on_the_primary_while_awaiting_members() -> None:
-    assert asked(observe(unopened())) == "a"
-    assert asked(observe(recovering())) == "a"
-    assert asked(observe(recovering(), answers=quorum("b", "a", **accepted()))) == "b"
+    assert queried_node(observe(unopened())) == "a"
+    assert queried_node(observe(recovering())) == "a"
+    assert queried_node(observe(recovering(), answers=quorum("b", "a", **accepted()))) == "b"
 
 
 def test_governance_is_not_queried_without_a_primary_or_a_ready_frontend() -> None:
-    alone = {"a": answers("a", configs=[config("a", "b")], primary="a", **waits())}
-    assert asked(observe(recovering(), answers=alone)) is None
-    closed = {name: replace(said, ready_gov=False) for name, said in quorum("a", "b", **waits()).items()}
-    assert asked(observe(recovering(), answers=closed)) is None
+    alone = {"a": answers("a", configs=[config("a", "b")], primary="a", **awaiting_vote())}
+    assert queried_node(observe(recovering(), answers=alone)) is None
+    closed = {name: replace(said, ready_gov=False) for name, said in quorum("a", "b", **awaiting_vote()).items()}
+    assert queried_node(observe(recovering(), answers=closed)) is None
 
 
 @pytest.mark.parametrize(
@@ -132,24 +132,29 @@ def test_governance_is_not_queried_without_a_primary_or_a_ready_frontend() -> No
     ],
 )
 def test_governance_is_not_queried_when_no_member_action_is_pending(of: NetworkStatus) -> None:
-    assert asked(observe(of)) is None
+    assert queried_node(observe(of)) is None
 
 
 def test_open_service_is_queried_if_the_operator_has_a_member() -> None:
     open_service = status(record("a"), record("b"), phase=Phase.RUNNING, service=ServiceStatus(public_key=KEY))
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
     observed = observe(open_service, spec=with_member, answers=quorum("a", "b", key=KEY))
-    assert asked(observed) == "a"
+    assert queried_node(observed) == "a"
 
 
 @pytest.mark.parametrize("reason", ["LossDoubted", "TwoServices"])
 def test_operator_member_still_queries_governance_while_the_recovery_is_in_doubt(reason: str) -> None:
     with_member = spec(governance={"operatorMember": {"secretRef": {"name": "operator"}}})
     observed = observe(recovering(reason=reason), spec=with_member, governance=ALL)
-    assert asked(observed) == "a"
-    assert kept(recovering(reason=reason), spec=with_member, governance=ALL) is None, "people are shown nothing of it"
-    assert asked(observe(recovering(AttemptPhase.JOINING), spec=with_member)) is None
-    assert asked(observe(recovering(reason=reason), spec=with_member, answers=quorum("b", "a", **accepted()))) is None
+    assert queried_node(observed) == "a"
+    assert next_governance(recovering(reason=reason), spec=with_member, governance=ALL) is None, (
+        "people are shown nothing of it"
+    )
+    assert queried_node(observe(recovering(AttemptPhase.JOINING), spec=with_member)) is None
+    assert (
+        queried_node(observe(recovering(reason=reason), spec=with_member, answers=quorum("b", "a", **accepted())))
+        is None
+    )
 
 
 # The governance status
@@ -157,7 +162,7 @@ def test_operator_member_still_queries_governance_while_the_recovery_is_in_doubt
 
 def test_status_lists_members_and_ballots_by_name(wording) -> None:
     said = replace(ALL, proposals=(proposal(OPENING, voted=("alice",)),))
-    found = kept(unopened(), governance=said)
+    found = next_governance(unopened(), governance=said)
     assert found is not None
     assert (found.service, found.recovery_threshold) == (KEY, 2)
     assert (found.members.active, found.members.total, found.members.not_active) == (2, 3, ["carol"])
@@ -170,7 +175,7 @@ def test_status_lists_members_and_ballots_by_name(wording) -> None:
 
 def test_member_that_is_not_in_the_spec_is_listed_by_id() -> None:
     stranger = MemberState("d" * 64, "Accepted", "PEM", recovers=False)
-    found = kept(unopened(), governance=replace(ALL, members=(stranger,)))
+    found = next_governance(unopened(), governance=replace(ALL, members=(stranger,)))
     assert found is not None
     assert found.members.not_active == ["dddddddd…"]
 
@@ -179,7 +184,9 @@ def test_operator_member_is_excluded_from_member_counts_and_missing_ballots(word
     opening = gov_api.transition_service_to_open(SERVICE, BEFORE)
     of_the_operator = replace(proposal(opening), proposer_id=IDS["carol"])
     said = GovernanceState((member("alice"), member("carol", "Accepted", recovers=False)), 1, (of_the_operator,))
-    found = kept(recovering(), governance=said, operator_member=OperatorMemberView("s", member_id=IDS["carol"]))
+    found = next_governance(
+        recovering(), governance=said, operator_member=OperatorMemberView("s", member_id=IDS["carol"])
+    )
     assert found is not None
     assert (found.members.active, found.members.total, found.members.not_active) == (1, 1, [])
     assert found.proposals[0].missing == ["alice"]
@@ -189,7 +196,7 @@ def test_operator_member_is_excluded_from_member_counts_and_missing_ballots(word
 
 def test_members_without_a_share_are_not_listed_as_recovery_members() -> None:
     people = (member("alice", role="Owner"), member("bob", recovers=False), member("carol", role="NonParticipant"))
-    found = kept(unopened(), governance=replace(ALL, members=people))
+    found = next_governance(unopened(), governance=replace(ALL, members=people))
     assert found is not None
     assert found.members.recovery == ["alice"]
 
@@ -210,7 +217,7 @@ def test_members_without_a_share_are_not_listed_as_recovery_members() -> None:
 def test_proposal_counts_as_an_opening_only_with_matching_service_identities(
     of: NetworkStatus, action: gov_api.Action, opens: bool
 ) -> None:
-    found = kept(of, governance=replace(ALL, proposals=(proposal(action),)))
+    found = next_governance(of, governance=replace(ALL, proposals=(proposal(action),)))
     assert found is not None
     assert [one.opens for one in found.proposals] == [opens]
 
@@ -220,7 +227,7 @@ def test_opening_proposals_are_listed_first_and_the_list_is_capped() -> None:
     said = replace(
         ALL, proposals=(*others, proposal(OPENING, number=99), proposal(OPENING, voted=("bob",), number=100))
     )
-    found = kept(unopened(), governance=said)
+    found = next_governance(unopened(), governance=said)
     assert found is not None
     assert (found.open_proposals, len(found.proposals)) == (21, SHOWN)
     assert [int(one.id, 16) for one in found.proposals[:3]] == [100, 99, 1]
@@ -228,7 +235,7 @@ def test_opening_proposals_are_listed_first_and_the_list_is_capped() -> None:
 
 def test_large_proposal_is_truncated_in_the_status() -> None:
     many = proposal(*({"name": "x" * 5000, "args": {}} for _ in range(500)))
-    found = kept(unopened(), governance=replace(ALL, proposals=(many,)))
+    found = next_governance(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
     assert len(found.model_dump_json()) < 10_000
     assert len(found.proposals[0].actions) == 11
@@ -238,25 +245,28 @@ def test_large_proposal_is_truncated_in_the_status() -> None:
 @pytest.mark.parametrize("written", ["\x1b[2Kharmless", "\ud800", "a\nb", "\u202ereversed"])
 def test_unprintable_characters_in_proposals_are_replaced(written: str) -> None:
     many = proposal({"name": written, "args": {}}, gov_api.remove_node(written))
-    found = kept(unopened(), governance=replace(ALL, proposals=(many,)))
+    found = next_governance(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
     assert all(said.isprintable() and "\ufffd" in said for said in found.proposals[0].actions)
     assert GovernanceStatus.model_validate_json(found.model_dump_json()) == found
 
 
 def test_governance_status_of_the_same_service_is_kept_when_the_query_fails() -> None:
-    before = kept(unopened(), governance=ALL)
+    before = next_governance(unopened(), governance=ALL)
     assert before is not None
     of = unopened().model_copy(update={"governance": before})
-    assert kept(of) == before
-    assert kept(of, governance=GovernanceState(problem="no complete answer")) == before
-    assert kept(recovering().model_copy(update={"governance": before.model_copy(update={"service": OLD})})) is None
+    assert next_governance(of) == before
+    assert next_governance(of, governance=GovernanceState(problem="no complete answer")) == before
+    assert (
+        next_governance(recovering().model_copy(update={"governance": before.model_copy(update={"service": OLD})}))
+        is None
+    )
 
 
 def test_proposal_accepted_between_two_queries_is_not_reported_as_missing() -> None:
-    before = kept(recovering(), governance=replace(ALL, proposals=(proposal(ACCEPTING, voted=("alice",)),)))
+    before = next_governance(recovering(), governance=replace(ALL, proposals=(proposal(ACCEPTING, voted=("alice",)),)))
     of = recovering().model_copy(update={"governance": before})
-    assert kept(of, governance=replace(ALL, service_status="WaitingForRecoveryShares")) == before
+    assert next_governance(of, governance=replace(ALL, service_status="WaitingForRecoveryShares")) == before
 
 
 @pytest.mark.parametrize(
@@ -267,15 +277,15 @@ def test_proposal_accepted_between_two_queries_is_not_reported_as_missing() -> N
     ],
 )
 def test_governance_status_is_cleared_when_no_member_action_is_pending(of: NetworkStatus) -> None:
-    before = kept(unopened(), governance=ALL)
-    assert kept(of.model_copy(update={"governance": before}), governance=ALL) is None
+    before = next_governance(unopened(), governance=ALL)
+    assert next_governance(of.model_copy(update={"governance": before}), governance=ALL) is None
 
 
 def test_governance_status_is_cleared_when_decryption_starts() -> None:
-    before = kept(recovering(), governance=ALL)
+    before = next_governance(recovering(), governance=ALL)
     of = recovering(timeline=Timeline(accepted_at=at(0))).model_copy(update={"governance": before})
     decrypting = quorum("a", "b", **accepted() | {"state": "ReadingPrivateLedger"})
-    assert kept(of, answers=decrypting, governance=ALL) is None
+    assert next_governance(of, answers=decrypting, governance=ALL) is None
 
 
 # Shares
@@ -287,9 +297,9 @@ def test_shares_are_counted_once_the_service_is_accepted() -> None:
         ShareReport(KEY, IDS["bob"], 1, 2, at(5)),
         ShareReport(NEW, IDS["alice"], 2, 2, at(6)),  # of another attempt
     )
-    found = kept(of, answers=quorum("a", "b", **accepted()), governance=ALL, share_reports=reports)
+    found = next_governance(of, answers=quorum("a", "b", **accepted()), governance=ALL, share_reports=reports)
     assert found is not None
     assert found.shares == SharesStatus(submitted=1, threshold=2, reported_by=["bob"], at=at(5))
-    before = kept(recovering(), governance=ALL, share_reports=reports)
+    before = next_governance(recovering(), governance=ALL, share_reports=reports)
     assert before is not None
     assert before.shares is None

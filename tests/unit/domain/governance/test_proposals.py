@@ -79,7 +79,7 @@ def consortium(*proposals: ProposalState, service: str = "Open", **fields: Any) 
     return GovernanceState((alice, member(**fields)), 1, proposals, service_status=service)
 
 
-def is_open(*actions: Action, by: str = MEMBER, votes: Sequence[str] = (), number: int = 1) -> ProposalState:
+def open_proposal(*actions: Action, by: str = MEMBER, votes: Sequence[str] = (), number: int = 1) -> ProposalState:
     return ProposalState(f"{number:064d}", by, "Open", frozenset(votes), actions)
 
 
@@ -151,7 +151,7 @@ def test_joiner_with_an_unresponsive_target_is_not_proposed() -> None:
 
 
 def test_proposal_for_a_joiner_with_an_unresponsive_target_stays_open_but_is_not_shown() -> None:
-    ctx = joining_through_silent_node(is_open(TRUSTED, votes=[OTHER]))
+    ctx = joining_through_silent_node(open_proposal(TRUSTED, votes=[OTHER]))
     assert not signed(ctx)
     assert ctx.status.operator_member is not None
     assert ctx.status.operator_member.proposal is None
@@ -162,7 +162,9 @@ def test_unresponsive_join_target_that_blocks_a_replacement_is_reported(wording)
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
     said = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
     before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
-    ctx = context_with(nodes, said, consortium(is_open(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5)
+    ctx = context_with(
+        nodes, said, consortium(open_proposal(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5
+    )
     summary = summarize(ctx, view(ctx), None, ensure_nodes(ctx, view(ctx)))
     assert summary.reason is Reason.NODES_ENDED
     assert "kubectl get networkpolicy" in summary.next_step
@@ -196,18 +198,18 @@ def test_certificates_are_renewed_before_they_expire() -> None:
 
 def test_open_renewal_from_an_earlier_day_is_not_proposed_again() -> None:
     before = set_all_nodes_certificate_validity("251227000000Z", 365)
-    assert signed(expiring(is_open(before))) == []
-    assert signed(expiring(is_open(before, by=OTHER))) == []
+    assert signed(expiring(open_proposal(before))) == []
+    assert signed(expiring(open_proposal(before, by=OTHER))) == []
 
 
 def test_membership_changes_take_precedence_over_certificate_renewal() -> None:
-    [message] = signed(expiring(is_open(RENEWED, votes=[OTHER]), nodes=DEAD))
+    [message] = signed(expiring(open_proposal(RENEWED, votes=[OTHER]), nodes=DEAD))
     assert isinstance(message, Withdraw)
     assert proposed(expiring(nodes=DEAD)) == [("remove_node", "c")]
 
 
 def test_certificate_renewal_takes_precedence_over_snapshots() -> None:
-    [message] = signed(expiring(is_open(trigger_snapshot(), votes=[OTHER])))
+    [message] = signed(expiring(open_proposal(trigger_snapshot(), votes=[OTHER])))
     assert isinstance(message, Withdraw)
 
 
@@ -268,7 +270,7 @@ def test_surplus_nodes_leave_one_at_a_time() -> None:
     assert not signed(context_with(five, said, known=known, wanted=5))
 
 
-def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Draft:
+def with_surplus_node(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Draft:
     """Reconcile a service that has one node more than the spec requests."""
     told = [name for name in trusted if name not in silent and name != leads]
     said = quorum(leads, *told, members=trusted, rows={n: "Trusted" for n in trusted})
@@ -280,8 +282,8 @@ def too_many(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: 
 @pytest.mark.parametrize("silent", ["", "b", "c", "d"])
 def test_open_removal_of_a_surplus_node_is_kept_when_a_node_is_unresponsive(silent: str, votes: list[str]) -> None:
     for name in "bcd":
-        governance = consortium(is_open(remove_node(node_id(name)), votes=votes))
-        ctx = too_many(*silent, governance=governance)
+        governance = consortium(open_proposal(remove_node(node_id(name)), votes=votes))
+        ctx = with_surplus_node(*silent, governance=governance)
         assert not signed(ctx), name
         assert ctx.status.operator_member is not None
         assert ctx.status.operator_member.proposal is not None
@@ -289,19 +291,21 @@ def test_open_removal_of_a_surplus_node_is_kept_when_a_node_is_unresponsive(sile
 
 
 def test_removal_of_a_surplus_node_is_withdrawn_if_it_becomes_the_primary() -> None:
-    [message] = signed(too_many(leads="d", governance=consortium(is_open(remove_node(node_id("d"))))))
+    [message] = signed(with_surplus_node(leads="d", governance=consortium(open_proposal(remove_node(node_id("d"))))))
     assert isinstance(message, Withdraw)
 
 
 def test_removal_that_would_lose_the_quorum_is_replaced_by_a_safe_one() -> None:
-    [message] = signed(too_many("c", "d", trusted="abcde", governance=consortium(is_open(remove_node(node_id("e"))))))
+    [message] = signed(
+        with_surplus_node("c", "d", trusted="abcde", governance=consortium(open_proposal(remove_node(node_id("e")))))
+    )
     assert isinstance(message, Withdraw)
-    assert proposed(too_many("c", "d", trusted="abcde")) == [("remove_node", "d")]
+    assert proposed(with_surplus_node("c", "d", trusted="abcde")) == [("remove_node", "d")]
 
 
 def test_removal_proposed_by_another_member_does_not_change_the_operators_choice() -> None:
-    theirs = is_open(remove_node(node_id("b")), by=OTHER)
-    assert proposed(too_many("d", governance=consortium(theirs))) == [("remove_node", "d")]
+    theirs = open_proposal(remove_node(node_id("b")), by=OTHER)
+    assert proposed(with_surplus_node("d", governance=consortium(theirs))) == [("remove_node", "d")]
 
 
 def test_choice_among_surplus_nodes_of_equal_age_is_deterministic() -> None:
@@ -314,7 +318,7 @@ def test_choice_among_surplus_nodes_of_equal_age_is_deterministic() -> None:
 def test_own_proposal_with_malformed_actions_is_withdrawn() -> None:
     arguments: list[Any] = [None, [], {"node_id": [{}]}, {}]
     odd: list[Action] = [{"name": "remove_node", "args": args} for args in arguments]
-    [message] = signed(too_many(governance=consortium(is_open(*odd))))
+    [message] = signed(with_surplus_node(governance=consortium(open_proposal(*odd))))
     assert isinstance(message, Withdraw)
 
 
@@ -357,7 +361,7 @@ def test_operator_does_not_propose_the_first_opening() -> None:
 
 @pytest.mark.parametrize("by", [MEMBER, OTHER])
 def test_open_proposal_is_not_duplicated(by: str) -> None:
-    open_one = is_open(TRUSTED, remove_node(node_id("c")), by=by)
+    open_one = open_proposal(TRUSTED, remove_node(node_id("c")), by=by)
     assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(open_one)))
 
 
@@ -368,7 +372,7 @@ def test_open_proposal_is_not_duplicated(by: str) -> None:
 @pytest.mark.parametrize("by", [MEMBER, OTHER])
 def test_trust_proposal_with_an_unexpected_valid_from_is_not_reused(by: str, valid_from: Any) -> None:
     odd = {"name": "transition_node_to_trusted", "args": {"node_id": node_id("j"), "valid_from": valid_from}}
-    governance = consortium(is_open(remove_node(node_id("c")), odd, by=by, votes=[OTHER]))
+    governance = consortium(open_proposal(remove_node(node_id("c")), odd, by=by, votes=[OTHER]))
     ctx = context_with([*DEAD, JOINER], without_minority(), governance)
     assert ctx.status.operator_member is not None
     assert ctx.status.operator_member.proposal is None, "nobody is asked to vote for it"
@@ -381,23 +385,23 @@ def test_trust_proposal_with_an_unexpected_valid_from_is_not_reused(by: str, val
 @pytest.mark.parametrize("days", [1, 400, "90", 0])
 def test_trust_proposal_with_another_validity_period_is_not_reused(days: Any) -> None:
     limited = transition_node_to_trusted(node_id("j"), "251231000000Z", days)
-    governance = consortium(is_open(remove_node(node_id("c")), limited, by=OTHER))
+    governance = consortium(open_proposal(remove_node(node_id("c")), limited, by=OTHER))
     assert proposed(context_with([*DEAD, JOINER], without_minority(), governance)) == REPLACED
 
 
 @pytest.mark.parametrize("valid_from", ["251231000000Z", "251203000000Z", "251231120000Z"])
 def test_trust_proposal_from_a_recent_day_is_reused(valid_from: str) -> None:
-    some_day = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("j"), valid_from), by=OTHER)
+    some_day = open_proposal(remove_node(node_id("c")), transition_node_to_trusted(node_id("j"), valid_from), by=OTHER)
     assert not signed(context_with([*DEAD, JOINER], without_minority(), consortium(some_day)))
 
 
 def test_unrelated_proposal_does_not_delay_a_replacement() -> None:
-    other = is_open(remove_node(node_id("b")), by=OTHER)
+    other = open_proposal(remove_node(node_id("b")), by=OTHER)
     assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(other))) == REPLACED
 
 
 def test_outdated_proposal_is_withdrawn_first() -> None:
-    outdated = is_open(remove_node(node_id("c")), transition_node_to_trusted(node_id("x"), ""), votes=[OTHER])
+    outdated = open_proposal(remove_node(node_id("c")), transition_node_to_trusted(node_id("x"), ""), votes=[OTHER])
     [message] = signed(context_with([*DEAD, JOINER], without_minority(), consortium(outdated)))
     assert isinstance(message, Withdraw)
     assert message.proposal_id == outdated.proposal_id
@@ -415,7 +419,7 @@ def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str,
     assert isinstance(sent, Propose)
     assert len(sent.actions) == 2
     quiet = {name: one for name, one in said.items() if name != silent}
-    ctx = context_with(five, quiet, consortium(is_open(*sent.actions, votes=votes)), known=known, wanted=5)
+    ctx = context_with(five, quiet, consortium(open_proposal(*sent.actions, votes=votes)), known=known, wanted=5)
     assert not signed(ctx)
     assert ctx.status.operator_member is not None
     assert ctx.status.operator_member.proposal is not None
@@ -423,15 +427,15 @@ def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str,
 
 def test_proposal_to_trust_a_terminated_joiner_is_withdrawn() -> None:
     gone = record("j", join_target="a", ended=end())
-    both = is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER])
+    both = open_proposal(remove_node(node_id("c")), TRUSTED, votes=[OTHER])
     [message] = signed(context_with([*DEAD, gone], without_minority(), consortium(both)))
     assert isinstance(message, Withdraw)
 
 
 def test_incomplete_proposal_is_withdrawn_only_if_it_has_no_ballots() -> None:
-    less = is_open(remove_node(node_id("c")))
+    less = open_proposal(remove_node(node_id("c")))
     assert isinstance(signed(context_with([*DEAD, JOINER], without_minority(), consortium(less)))[0], Withdraw)
-    voted = is_open(remove_node(node_id("c")), votes=[OTHER])
+    voted = open_proposal(remove_node(node_id("c")), votes=[OTHER])
     ctx = context_with([*DEAD, JOINER], without_minority(), consortium(voted))
     assert not signed(ctx)
     assert ctx.status.operator_member is not None
@@ -440,9 +444,9 @@ def test_incomplete_proposal_is_withdrawn_only_if_it_has_no_ballots() -> None:
 
 
 def test_proposals_that_the_operator_did_not_create_are_not_withdrawn() -> None:
-    theirs = is_open(set_recovery_threshold(2))
+    theirs = open_proposal(set_recovery_threshold(2))
     assert proposed(context_with([*DEAD, JOINER], without_minority(), consortium(theirs))) == REPLACED
-    others = is_open(remove_node(node_id("b")), by=OTHER)
+    others = open_proposal(remove_node(node_id("b")), by=OTHER)
     assert not signed(context_with(ABC, quorum("a", "b", "c", rows={n: "Trusted" for n in "abc"}), consortium(others)))
 
 
@@ -494,7 +498,7 @@ def test_a_message_that_arrived_is_not_signed_again() -> None:
     first = context_with([*DEAD, JOINER], without_minority())
     [sent] = signed(first)
     assert isinstance(sent, Propose)
-    assert not signed(after_a_crash(first, 3600, consortium(is_open(*sent.actions))))
+    assert not signed(after_a_crash(first, 3600, consortium(open_proposal(*sent.actions))))
 
 
 def test_different_message_is_signed_only_after_one_second() -> None:
@@ -518,9 +522,9 @@ def test_rejection_by_ccf_is_reported_and_marks_the_member_unusable_until_a_retr
 
     later = after_a_crash(refused, 7)
     assert not usable(later), "it is known to the next operator, too"
-    taken = after_a_crash(later, 20, consortium(is_open(*sent.actions)))  # type: ignore[union-attr]
+    taken = after_a_crash(later, 20, consortium(open_proposal(*sent.actions)))  # type: ignore[union-attr]
     assert not signed(taken)
-    assert usable(after_a_crash(taken, 21, consortium(is_open(*sent.actions))))  # type: ignore[union-attr]
+    assert usable(after_a_crash(taken, 21, consortium(open_proposal(*sent.actions))))  # type: ignore[union-attr]
 
 
 def usable(ctx: Draft) -> bool:
@@ -579,7 +583,7 @@ def test_nothing_is_signed_or_reported_without_an_operator_member() -> None:
 
 
 def test_failed_governance_query_keeps_the_status_of_the_same_member() -> None:
-    voting = consortium(is_open(remove_node(node_id("c")), TRUSTED, votes=[OTHER]))
+    voting = consortium(open_proposal(remove_node(node_id("c")), TRUSTED, votes=[OTHER]))
     first = context_with([*DEAD, JOINER], without_minority(), voting)
     assert first.status.operator_member is not None
     known = first.status.operator_member.proposal
@@ -666,8 +670,8 @@ def test_certificates_are_renewed_while_shares_are_awaited(reason: str | None, r
 def test_own_opening_proposal_is_withdrawn_while_the_recovery_is_in_doubt(reason: str) -> None:
     [sent] = signed(recovering())
     assert isinstance(sent, Propose)
-    theirs = is_open(*sent.actions, by=OTHER, number=2)
-    mine = is_open(*sent.actions, votes=[OTHER])
+    theirs = open_proposal(*sent.actions, by=OTHER, number=2)
+    mine = open_proposal(*sent.actions, votes=[OTHER])
     [message] = signed(recovering(consortium(theirs, mine), reason=reason))
     assert isinstance(message, Withdraw)
     assert (message.proposal_id, message.through) == (mine.proposal_id, "a")
@@ -677,7 +681,7 @@ def test_own_opening_proposal_is_withdrawn_while_the_recovery_is_in_doubt(reason
 
 
 def test_open_proposal_from_the_lost_service_is_withdrawn() -> None:
-    old = is_open(TRUSTED)
+    old = open_proposal(TRUSTED)
     [message] = signed(recovering(consortium(old)))
     assert isinstance(message, Withdraw)
 
@@ -685,9 +689,9 @@ def test_open_proposal_from_the_lost_service_is_withdrawn() -> None:
 def test_an_opening_with_a_certificate_that_was_renewed_since_is_replaced() -> None:
     [sent] = signed(recovering())
     assert isinstance(sent, Propose)
-    assert not signed(recovering(consortium(is_open(*sent.actions))))
+    assert not signed(recovering(consortium(open_proposal(*sent.actions))))
     renewed = {"name": sent.actions[0]["name"], "args": {**sent.actions[0]["args"], "next_service_identity": "before"}}
-    [message] = signed(recovering(consortium(is_open(renewed))))
+    [message] = signed(recovering(consortium(open_proposal(renewed))))
     assert isinstance(message, Withdraw)
 
 
@@ -700,7 +704,7 @@ def test_certificates_are_renewed_while_the_opening_waits_for_votes() -> None:
     [first] = next_signed()
     assert isinstance(first, Propose)
     assert [action["name"] for action in first.actions] == ["transition_service_to_open"]
-    [second] = next_signed(opening := is_open(*first.actions, votes=[OTHER]))
+    [second] = next_signed(opening := open_proposal(*first.actions, votes=[OTHER]))
     assert isinstance(second, Propose)
     assert second.actions == (RENEWED,)
-    assert next_signed(opening, is_open(RENEWED, number=2)) == []
+    assert next_signed(opening, open_proposal(RENEWED, number=2)) == []

@@ -144,7 +144,7 @@ def test_snapshot_is_due_for_an_upgrade_to_7_0_even_with_a_short_ledger(
     assert is_snapshot_wanted(upgrading) or not due, "else it is withdrawn at once"
 
 
-def asked(of: NetworkStatus, after: float, commit: str = "2.20") -> tuple[int, NetworkStatus]:
+def snapshot_requests(of: NetworkStatus, after: float, commit: str = "2.20") -> tuple[int, NetworkStatus]:
     """Return the number of snapshots that a reconcile requests from the primary, and the next status."""
     wanted = spec(snapshots={"timeInterval": "1h"})
     plan = decide(observation(of, after=after, spec=wanted, answers=quorum(*"abc", commit=commit)))
@@ -157,20 +157,20 @@ def running(version: str, own: int | None = None) -> NetworkStatus:
 
 
 def test_snapshot_is_requested_from_the_primary_once_per_interval_with_new_writes() -> None:
-    assert asked(running("ccf-7.0.22"), HOUR - 1)[0] == 0
-    count, after = asked(running("ccf-7.0.22"), HOUR)
+    assert snapshot_requests(running("ccf-7.0.22"), HOUR - 1)[0] == 0
+    count, after = snapshot_requests(running("ccf-7.0.22"), HOUR)
     assert count == 1
-    assert asked(after, HOUR + 1)[0] == 0
-    assert asked(after, 9 * HOUR)[0] == 0, "nothing was written"
-    assert asked(after, 2 * HOUR - 1, "2.500")[0] == 0
-    assert asked(after, 2 * HOUR, "2.500")[0] == 1
+    assert snapshot_requests(after, HOUR + 1)[0] == 0
+    assert snapshot_requests(after, 9 * HOUR)[0] == 0, "nothing was written"
+    assert snapshot_requests(after, 2 * HOUR - 1, "2.500")[0] == 0
+    assert snapshot_requests(after, 2 * HOUR, "2.500")[0] == 1
 
 
 @pytest.mark.parametrize(("version", "own"), [("ccf-6.0.28", None), ("ccf-7.0.22", HOUR * 1000)])
 def test_snapshot_is_not_requested_if_the_primary_lacks_support_or_has_its_own_timer(
     version: str, own: int | None
 ) -> None:
-    assert asked(running(version, own), HOUR)[0] == 0
+    assert snapshot_requests(running(version, own), HOUR)[0] == 0
 
 
 MIB = 1 << 20
@@ -224,6 +224,6 @@ def test_snapshot_proposal_for_ledger_growth_is_abandoned_after_a_minute(after: 
 
 
 def test_ledger_growth_triggers_one_snapshot_request_without_an_operator_member() -> None:
-    count, after = asked(measured(1054), 1, "2.1054")
+    count, after = snapshot_requests(measured(1054), 1, "2.1054")
     assert count == 1
-    assert asked(after, 600, "2.1058")[0] == 0
+    assert snapshot_requests(after, 600, "2.1058")[0] == 0

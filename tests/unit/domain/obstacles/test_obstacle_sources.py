@@ -25,10 +25,10 @@ from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.model.labels import VOLUME
 from unit.domain import given
 
-WAITS = ContainerView(waiting_reason="ImagePullBackOff", waiting_message='Back-off pulling image "x"')
+PULL_BACKOFF = ContainerView(waiting_reason="ImagePullBackOff", waiting_message='Back-off pulling image "x"')
 
 
-def said(of: NetworkStatus, **fields: Any) -> list[str]:
+def obstacle_ids(of: NetworkStatus, **fields: Any) -> list[str]:
     """The source, object and reason of each obstacle."""
     return [f"{one.source}/{one.object}/{one.reason}" for one in find_obstacles(given.context(of, **fields))]
 
@@ -43,13 +43,13 @@ def pods(**fields: Any) -> dict[str, PodView]:
 
 
 def test_healthy_network_has_no_obstacles() -> None:
-    assert said(given.status(given.record("a"))) == []
+    assert obstacle_ids(given.status(given.record("a"))) == []
 
 
 @pytest.mark.parametrize(
     ("pod", "expected", "data"),
     [
-        ({"ccf": WAITS}, ["Kubelet/Pod a/ImagePullBackOff"], ["ccf", WAITS.waiting_message]),
+        ({"ccf": PULL_BACKOFF}, ["Kubelet/Pod a/ImagePullBackOff"], ["ccf", PULL_BACKOFF.waiting_message]),
         (
             {"stage": ContainerView(waiting_reason="CreateContainerConfigError", waiting_message="no secret")},
             ["Kubelet/Pod a/CreateContainerConfigError"],
@@ -67,8 +67,8 @@ def test_healthy_network_has_no_obstacles() -> None:
             ["Kubelet/Pod a/ImagePullBackOff"],
             ["scanner", "gone"],
         ),
-        ({"ccf": WAITS, "deleting": True}, [], []),
-        ({"ccf": WAITS, "owner_uid": "another"}, [], []),
+        ({"ccf": PULL_BACKOFF, "deleting": True}, [], []),
+        ({"ccf": PULL_BACKOFF, "owner_uid": "another"}, [], []),
     ],
     ids=["image", "config", "initializing", "creating", "sidecar", "scanner", "deleting", "other owner"],
 )
@@ -76,7 +76,7 @@ def test_container_errors_of_active_owned_pods_are_obstacles(
     pod: dict[str, Any], expected: list[str], data: list[str], wording
 ) -> None:
     of = given.status(given.record("a"))
-    assert said(of, pods=pods(**pod)) == expected
+    assert obstacle_ids(of, pods=pods(**pod)) == expected
     if expected:
         text = message(of, pods=pods(**pod))
         assert all(part in text for part in data)
@@ -85,8 +85,8 @@ def test_container_errors_of_active_owned_pods_are_obstacles(
 
 def test_unschedulable_pod_is_an_obstacle_after_ten_seconds() -> None:
     unplaced = pods(unschedulable="0/3 nodes", created_at=given.at(0))
-    assert said(given.status(given.record("a")), pods=unplaced, after=9) == []
-    assert said(given.status(given.record("a")), pods=unplaced, after=10) == ["Scheduler/Pod a/Unschedulable"]
+    assert obstacle_ids(given.status(given.record("a")), pods=unplaced, after=9) == []
+    assert obstacle_ids(given.status(given.record("a")), pods=unplaced, after=10) == ["Scheduler/Pod a/Unschedulable"]
     assert message(given.status(given.record("a")), pods=unplaced, after=10) == "0/3 nodes"
 
 
@@ -94,59 +94,63 @@ def test_obstacle_names_the_cordoned_host_that_has_the_pods_volume(wording) -> N
     unplaced = pods(unschedulable="0/3 nodes", machine=None, created_at=given.at(-60), labels={VOLUME: "v-a"})
     of = given.status(given.record("a"), volumes=[given.volume("v-a", machine="m1")])
     cordoned = {"m1": given.machine(cordoned=True)}
-    assert said(of, pods=unplaced, machines=cordoned) == ["Scheduler/Pod a/Cordoned"]
+    assert obstacle_ids(of, pods=unplaced, machines=cordoned) == ["Scheduler/Pod a/Cordoned"]
     text = message(of, pods=unplaced, machines=cordoned)
     assert all(data in text for data in ("v-a", "m1", "0/3 nodes"))
     assert text == wording
-    assert said(of, pods=unplaced, machines={"m1": given.machine()}) == ["Scheduler/Pod a/Unschedulable"]
-    assert said(of, pods=unplaced, machines=None) == ["Scheduler/Pod a/Unschedulable"]
+    assert obstacle_ids(of, pods=unplaced, machines={"m1": given.machine()}) == ["Scheduler/Pod a/Unschedulable"]
+    assert obstacle_ids(of, pods=unplaced, machines=None) == ["Scheduler/Pod a/Unschedulable"]
 
 
-def words(reason: str) -> tuple[EventView, ...]:
+def events_with(reason: str) -> tuple[EventView, ...]:
     return (EventView(reason, f"words of {reason}", given.START, given.START),)
 
 
 def test_events_are_obstacles_only_for_pending_pods_and_pvcs_of_the_network() -> None:
     attaching = pods(stage=ContainerView(), ccf=ContainerView(), ip=None, phase="Pending")
     claims = {"v-a": given.claim("v-a", phase="Pending", volume_name=None)}
-    events = {"uid-a": words("FailedMount"), "uid-v-a": words("ProvisioningFailed"), "uid-b": words("FailedMount")}
+    events = {
+        "uid-a": events_with("FailedMount"),
+        "uid-v-a": events_with("ProvisioningFailed"),
+        "uid-b": events_with("FailedMount"),
+    }
     of = given.status(given.record("a"), volumes=[given.volume("v-a")])
     expected = ["Kubelet/Pod a/FailedMount", "Storage/PersistentVolumeClaim v-a/ProvisioningFailed"]
-    assert said(of, pods=attaching, claims=claims, events=events) == expected
+    assert obstacle_ids(of, pods=attaching, claims=claims, events=events) == expected
     assert (
         message(of, pods=attaching, claims=claims, events=events) == "words of FailedMount\nwords of ProvisioningFailed"
     )
-    assert said(of, pods=pods(), claims={"v-a": given.claim("v-a")}, events=events) == []
+    assert obstacle_ids(of, pods=pods(), claims={"v-a": given.claim("v-a")}, events=events) == []
     another = {"v-a": given.claim("v-a", phase="Pending", volume_name=None, uid="another")}
-    events["another"] = words("ProvisioningFailed")
+    events["another"] = events_with("ProvisioningFailed")
     recorded = given.status(given.record("a"), volumes=[given.volume("v-a", uid="uid-v-a")])
-    assert said(recorded, pods=pods(), claims=another, events=events) == []
+    assert obstacle_ids(recorded, pods=pods(), claims=another, events=events) == []
 
 
-def silent(**fields: Any) -> NetworkStatus:
+def unresponsive(**fields: Any) -> NetworkStatus:
     words = "connection timed out"
     known = Silence(since=given.at(0), cause=UnresponsiveCause.TIMED_OUT, address="10.0.0.1:8443", words=words)
     return given.status(given.record("a", **{"silence": known, **fields}))
 
 
 def test_unresponsive_running_node_is_an_obstacle_after_30_seconds(wording) -> None:
-    assert said(silent(), after=29) == []
-    assert said(silent(), after=30) == ["Network/Pod a/TimedOut"]
-    assert "10.0.0.1:8443" in message(silent(), after=30)
-    assert message(silent(), after=30) == wording
-    assert said(silent(stop="NotNeeded"), after=30) == []
-    assert said(silent(ended=given.end()), after=30) == []
+    assert obstacle_ids(unresponsive(), after=29) == []
+    assert obstacle_ids(unresponsive(), after=30) == ["Network/Pod a/TimedOut"]
+    assert "10.0.0.1:8443" in message(unresponsive(), after=30)
+    assert message(unresponsive(), after=30) == wording
+    assert obstacle_ids(unresponsive(stop="NotNeeded"), after=30) == []
+    assert obstacle_ids(unresponsive(ended=given.end()), after=30) == []
 
 
 def test_unregistered_joiner_is_an_obstacle(wording) -> None:
     joiner = given.record("j", join_target="a", join_address="a.nodes:8080", unregistered_since=given.at(0))
     names = NamesView({"a.nodes": Resolution.UNKNOWN})
-    assert said(given.status(joiner), after=30, names=names) == ["Network/Pod j/NotHeardOf"]
+    assert obstacle_ids(given.status(joiner), after=30, names=names) == ["Network/Pod j/NotHeardOf"]
     assert message(given.status(joiner), after=30, names=names) == wording
 
 
 def test_stopped_node_has_no_obstacles() -> None:
-    assert said(given.status(given.record("a", stop="NotNeeded")), pods=pods(ccf=WAITS)) == []
+    assert obstacle_ids(given.status(given.record("a", stop="NotNeeded")), pods=pods(ccf=PULL_BACKOFF)) == []
 
 
 ABORTED = Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=given.START, exit_code=134, message="no such key")
@@ -156,17 +160,17 @@ ABORT = "CCF/Pod a/Aborted"
 def test_crash_of_the_first_node_is_reported_until_a_service_exists(wording) -> None:
     first = given.record("a", command=Command.START, ended=ABORTED)
     unborn = given.status(first, service=given.service(public_key=None, opened_at=None))
-    assert said(unborn) == [ABORT]
+    assert obstacle_ids(unborn) == [ABORT]
     assert "134" in message(unborn)
     assert ABORTED.message in message(unborn)
     assert message(unborn) == wording
     assert (
-        said(
+        obstacle_ids(
             given.status(first.model_copy(update={"stop": StopReason.REPLACED}), service=given.service(public_key=None))
         )
         == []
     )
-    assert said(given.status(first)) == []
+    assert obstacle_ids(given.status(first)) == []
 
 
 def test_crash_message_of_a_failed_joiner_is_reported() -> None:
@@ -177,18 +181,18 @@ def test_crash_message_of_a_failed_joiner_is_reported() -> None:
         node="a",
         said="CCF exited with code 134: no such key",
     )
-    assert said(given.status(join_failures=failed)) == [ABORT]
+    assert obstacle_ids(given.status(join_failures=failed)) == [ABORT]
     assert message(given.status(join_failures=failed)) == failed.said
-    assert said(given.status(join_failures=failed.model_copy(update={"said": None}))) == []
+    assert obstacle_ids(given.status(join_failures=failed.model_copy(update={"said": None}))) == []
 
 
 def test_crash_of_a_candidate_is_reported_until_a_winner_is_chosen() -> None:
     damaged = given.candidate("x", node="a", result=CandidateResult.DAMAGED)
     recorded = given.record("a", command=Command.RECOVER, attempt=1, ended=ABORTED)
     recovering = given.status(recorded, attempt=given.attempt(damaged))
-    assert said(recovering) == [ABORT]
+    assert obstacle_ids(recovering) == [ABORT]
     assert ABORTED.message in message(recovering)
-    assert said(given.status(recorded, attempt=given.attempt(damaged, winner=given.chosen_node("b")))) == []
+    assert obstacle_ids(given.status(recorded, attempt=given.attempt(damaged, winner=given.chosen_node("b")))) == []
 
 
 def test_injected_init_container_that_does_not_finish_is_an_obstacle(wording) -> None:
@@ -197,7 +201,9 @@ def test_injected_init_container_that_does_not_finish_is_an_obstacle(wording) ->
     of = given.status(given.record("a"))
 
     def told(after: float, **fields: Any) -> list[str]:
-        return said(of, pods=pods(**{"stage": waits, "ccf": waits, "others": {"mesh": mesh}, **fields}), after=after)
+        return obstacle_ids(
+            of, pods=pods(**{"stage": waits, "ccf": waits, "others": {"mesh": mesh}, **fields}), after=after
+        )
 
     assert told(29) == []
     assert told(30) == ["Kubelet/Pod a/ContainersNotInitialized"]
@@ -213,7 +219,7 @@ def test_unready_pod_of_a_serving_node_is_an_obstacle_after_30_seconds(wording) 
     of, heard = given.status(given.record("a", serving=True)), given.quorum("a")
 
     def told(after: float, **fields: Any) -> list[str]:
-        return said(of, pods=pods(**{"ready": False, "not_ready": why, **fields}), after=after, answers=heard)
+        return obstacle_ids(of, pods=pods(**{"ready": False, "not_ready": why, **fields}), after=after, answers=heard)
 
     assert told(29) == []
     assert told(30) == ["Kubelet/Pod a/ContainersNotReady"]
@@ -222,7 +228,7 @@ def test_unready_pod_of_a_serving_node_is_an_obstacle_after_30_seconds(wording) 
     assert text == wording
     assert told(30, not_ready=None) == []
     assert told(30, deleting=True) == []
-    assert said(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=heard) == []
+    assert obstacle_ids(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=heard) == []
 
 
 def test_oom_kill_of_a_trusted_node_joiner_or_candidate_is_an_obstacle(wording) -> None:
@@ -232,23 +238,23 @@ def test_oom_kill_of_a_trusted_node_joiner_or_candidate_is_an_obstacle(wording) 
         return given.record(name, ended=ended, **fields)
 
     part = given.status(killed("a"), configuration=given.configuration("a", "b"))
-    assert said(part) == ["Kubelet/Pod a/OOMKilled"]
+    assert obstacle_ids(part) == ["Kubelet/Pod a/OOMKilled"]
     assert message(part) == wording
-    assert said(part.model_copy(update={"configuration": given.configuration("b")})) == []
+    assert obstacle_ids(part.model_copy(update={"configuration": given.configuration("b")})) == []
     joiner = JoinFailures(count=1, last_at=given.START, node="j", out_of_memory=True)
-    assert said(given.status(join_failures=joiner)) == ["Kubelet/Pod j/OOMKilled"]
+    assert obstacle_ids(given.status(join_failures=joiner)) == ["Kubelet/Pod j/OOMKilled"]
     tried = given.candidate("a", result=CandidateResult.UNREACHABLE, out_of_memory=True)
-    assert said(given.status(attempt=given.attempt(tried))) == ["Kubelet/PersistentVolumeClaim v-a/OOMKilled"]
+    assert obstacle_ids(given.status(attempt=given.attempt(tried))) == ["Kubelet/PersistentVolumeClaim v-a/OOMKilled"]
 
 
 def test_volume_that_is_too_full_for_a_joiner_is_an_obstacle(wording) -> None:
     full = JoinFailures(count=1, last_at=given.START, node="j", message="j: 4 bytes are missing", full_volume="v-j")
     of = given.status(given.record("a"), join_failures=full)
-    assert said(of) == ["Storage/PersistentVolumeClaim v-j/VolumeTooFull"]
+    assert obstacle_ids(of) == ["Storage/PersistentVolumeClaim v-j/VolumeTooFull"]
     assert "ENOSPC" in message(of)
     assert full.message in message(of)
     assert message(of) == wording
-    assert said(given.status(given.record("a"))) == []
+    assert obstacle_ids(given.status(given.record("a"))) == []
 
 
 def test_full_candidate_volume_is_reported_once_with_the_missing_bytes_if_known(wording) -> None:
@@ -261,15 +267,17 @@ def test_full_candidate_volume_is_reported_once_with_the_missing_bytes_if_known(
         return given.status(recorded, attempt=given.attempt(tried))
 
     about = "Storage/PersistentVolumeClaim v-a"
-    assert said(lacking(1000)) == [f"{about}/VolumeTooFull"]
+    assert obstacle_ids(lacking(1000)) == [f"{about}/VolumeTooFull"]
     assert "1,000" in message(lacking(1000))
-    assert said(lacking(None)) == [f"{about}/VolumeFull"]
+    assert obstacle_ids(lacking(None)) == [f"{about}/VolumeFull"]
     for missing in (1000, None):
         assert "ENOSPC" in message(lacking(missing))
         assert message(lacking(missing)) == wording
 
 
 def test_terminating_namespace_is_an_obstacle_unless_the_network_is_being_deleted(wording) -> None:
-    assert said(given.status(), namespace_terminating=True) == ["APIServer/Namespace default/NamespaceTerminating"]
+    assert obstacle_ids(given.status(), namespace_terminating=True) == [
+        "APIServer/Namespace default/NamespaceTerminating"
+    ]
     assert message(given.status(), namespace_terminating=True) == wording
-    assert said(given.status(), namespace_terminating=True, deleting=True) == []
+    assert obstacle_ids(given.status(), namespace_terminating=True, deleting=True) == []

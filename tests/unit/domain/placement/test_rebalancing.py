@@ -24,7 +24,7 @@ MOVING = PlacementStatus(rebalances_by_default=True, move=NodeMove(node="q", dom
 HOUR = 3600
 
 
-def after(placement, used="a1 a2 b1", free="a3 c1", *, status=None, rollout=None, spec=None, **fields):
+def next_placement(placement, used="a1 a2 b1", free="a3 c1", *, status=None, rollout=None, spec=None, **fields):
     """Return the placement status that follows `placement`."""
     spec = {"rollout": rollout or {}, **(spec or {})}
     network = placed(used, free, status={"placement": placement, **(status or {})}, spec=spec, **fields)
@@ -50,7 +50,7 @@ def joiner(host=None, **fields):
     ],
 )
 def test_move_begins_only_if_the_rollout_settings_allow_it(is_new, rollout, moves):
-    assert (after(PlacementStatus(rebalances_by_default=is_new), rollout=rollout).move is not None) == moves
+    assert (next_placement(PlacementStatus(rebalances_by_default=is_new), rollout=rollout).move is not None) == moves
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ def test_move_begins_only_if_the_rollout_settings_allow_it(is_new, rollout, move
     ],
 )
 def test_non_primary_node_moves_only_if_that_improves_failure_tolerance(used, free, move):
-    found = after(NEW_NETWORK, used, free).move
+    found = next_placement(NEW_NETWORK, used, free).move
     assert (found and (found.node, found.domain)) == move
 
 
@@ -81,7 +81,7 @@ def test_non_primary_node_moves_only_if_that_improves_failure_tolerance(used, fr
     ],
 )
 def test_no_move_begins_unless_the_network_is_settled(fields):
-    assert after(NEW_NETWORK, **fields).move is None
+    assert next_placement(NEW_NETWORK, **fields).move is None
 
 
 def test_a_move_starts_a_rollout_for_one_node():
@@ -115,44 +115,46 @@ def test_a_move_starts_a_rollout_for_one_node():
     ],
 )
 def test_move_fails_on_a_bad_placement_and_is_cancelled_by_a_conflicting_spec(fields, outcome):
-    found = after(MOVING, **fields)
+    found = next_placement(MOVING, **fields)
     assert ("kept" if found.move else "failed" if found.failure else "cancelled") == outcome
 
 
 def test_a_move_finishes_once_the_new_node_is_trusted_even_if_the_user_opts_out():
-    found = after(MOVING, rollout={"rebalance": "Manual"}, extra=joiner("c1"), answers=given.quorum(*"pqrn"))
+    found = next_placement(MOVING, rollout={"rebalance": "Manual"}, extra=joiner("c1"), answers=given.quorum(*"pqrn"))
     assert found.move == MOVING.move
 
 
 def test_an_automatic_retry_needs_a_change_and_a_delay():
-    failed = after(MOVING, extra=joiner("a3"))
-    assert after(failed, after=100 * HOUR).move is None
-    assert after(failed, free="a3 c1 c2", after=60).move is None
-    assert after(failed, free="a3 c1 c2", after=HOUR).move is not None
-    assert after(failed, rollout={"rebalanceRequestedAt": "1"}, after=1).move is not None
+    failed = next_placement(MOVING, extra=joiner("a3"))
+    assert next_placement(failed, after=100 * HOUR).move is None
+    assert next_placement(failed, free="a3 c1 c2", after=60).move is None
+    assert next_placement(failed, free="a3 c1 c2", after=HOUR).move is not None
+    assert next_placement(failed, rollout={"rebalanceRequestedAt": "1"}, after=1).move is not None
 
 
 def test_flapping_zone_causes_a_limited_number_of_moves():
     placement, moves = NEW_NETWORK, 0
     for hour in range(2, 40, 2):
-        placement = after(placement, after=hour * HOUR)
+        placement = next_placement(placement, after=hour * HOUR)
         moves += placement.move is not None
         for _ in range(2):
-            placement = after(placement, free="a3", after=hour * HOUR + 1)
+            placement = next_placement(placement, free="a3", after=hour * HOUR + 1)
     assert moves == MAX_FAILURES
 
 
 def test_a_request_applies_once():
     request = {"rebalanceRequestedAt": "1"}
-    finished = after(PlacementStatus(), free="a3", rollout=request)
-    assert after(finished, rollout=request).move is None
-    assert after(finished).move is None
-    assert after(finished, rollout={"rebalanceRequestedAt": "2"}).move is not None
+    finished = next_placement(PlacementStatus(), free="a3", rollout=request)
+    assert next_placement(finished, rollout=request).move is None
+    assert next_placement(finished).move is None
+    assert next_placement(finished, rollout={"rebalanceRequestedAt": "2"}).move is not None
 
 
 def test_a_request_waits_until_the_kubernetes_nodes_are_listed():
     request = {"rebalanceRequestedAt": "1"}
-    assert after(after(PlacementStatus(), rollout=request, hosts=None), rollout=request).move is not None
+    assert (
+        next_placement(next_placement(PlacementStatus(), rollout=request, hosts=None), rollout=request).move is not None
+    )
 
 
 @pytest.mark.parametrize(("rollout", "moves"), [({}, False), ({"rebalanceRequestedAt": "1"}, True)])

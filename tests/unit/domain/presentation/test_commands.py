@@ -67,7 +67,7 @@ def lost(world: World) -> World:
     return world
 
 
-def asked() -> World:
+def awaiting_members() -> World:
     return lost(World().running())
 
 
@@ -79,7 +79,7 @@ def cut_off() -> Observation:
 
 
 def no_primary() -> Observation:
-    world = asked()
+    world = awaiting_members()
     return silent(world, *world.living())
 
 
@@ -177,7 +177,7 @@ def volumes_taken() -> Observation:
 
 
 def may_have_opened() -> Observation:
-    world = asked()
+    world = awaiting_members()
     for name in world.living():
         world.claims.pop(world.pods[name].volume, None)
     return lost(world).observe()
@@ -216,7 +216,7 @@ def writes_are_lost() -> Observation:
     return world.observe()
 
 
-PLACES: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
+SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     suspected: (Reason.QUORUM_SUSPECTED, {Action.START}),
     cut_off: (Reason.OPERATOR_ISOLATED, set()),
     suspected_before_it_was_open: (Reason.QUORUM_SUSPECTED, set()),
@@ -242,7 +242,7 @@ PLACES: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     two_services: (Reason.TWO_SERVICES, {Action.APPROVE, Action.ABORT}),
 }
 """Maps the builder of each state to the expected reason and the decisions that the status offers."""
-WORDS_ONLY = {Reason.NAME_TAKEN}
+WITHOUT_COMMAND = {Reason.NAME_TAKEN}
 """Reasons that need no command, because only an administrator can decide what to do with another owner's objects."""
 
 
@@ -252,17 +252,17 @@ def decisions_in(text: str) -> Iterator[CCFRecoveryDecisionSpec]:
 
 
 def test_scenarios_cover_every_reason_that_needs_an_administrator() -> None:
-    looked_at = {reason for reason, _ in PLACES.values()}
+    looked_at = {reason for reason, _ in SCENARIOS.values()}
     assert {meaning.reason for meaning in MEANINGS if meaning.health is Health.PERSON} <= looked_at
 
 
-@pytest.mark.parametrize("place", PLACES)
+@pytest.mark.parametrize("place", SCENARIOS)
 def test_next_step_contains_valid_commands_and_decisions_that_apply(place: Callable[[], Observation]) -> None:
-    reason, actions = PLACES[place]
+    reason, actions = SCENARIOS[place]
     observed = place()
     told = decide(observed).status
     assert told.reason == reason, (told.phase, told.reason, told.message)
-    assert "kubectl" in told.next_step or reason in WORDS_ONLY
+    assert "kubectl" in told.next_step or reason in WITHOUT_COMMAND
     commands = [line for line in told.next_step.splitlines() if "kubectl " in line]
     assert all(line.startswith(("kubectl ", "echo ")) and not line.endswith(".") for line in commands), commands
     decisions = list(decisions_in(told.next_step))

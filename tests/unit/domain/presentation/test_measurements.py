@@ -11,7 +11,7 @@ from ccf_operator.model.txid import TxID
 from unit.domain.world import World
 
 
-def shown(world: World) -> dict[str, float]:
+def metric_values(world: World) -> dict[str, float]:
     """Return the sample values, keyed by their PromQL selector."""
     found = {}
     for one in measure(ReadOnlyContext(world.observe(), world.status)):
@@ -24,7 +24,7 @@ def test_metrics_describe_a_healthy_three_node_network() -> None:
     world = World().running()
     committed = world.write(3)
     world.settle()
-    found = shown(world)
+    found = metric_values(world)
     assert found["ccf_network_tolerated_volume_losses"] == 1
     assert found['ccf_network_phase{phase="Running"}'] == 1
     assert [found[f'ccf_network_phase{{phase="{phase}"}}'] for phase in Phase].count(1) == 1
@@ -38,16 +38,16 @@ def test_each_deleted_pvc_lowers_the_tolerated_volume_losses() -> None:
     world = World().running()
     first, second, _ = (pod.volume for pod in world.pods.values())
     del world.claims[first]
-    assert shown(world)["ccf_network_tolerated_volume_losses"] == 0
+    assert metric_values(world)["ccf_network_tolerated_volume_losses"] == 0
     del world.claims[second]
-    assert shown(world)["ccf_network_tolerated_volume_losses"] == -1
+    assert metric_values(world)["ccf_network_tolerated_volume_losses"] == -1
 
 
 def test_recovery_metrics_report_the_phase_and_the_candidates() -> None:
     world = World().running()
     world.kill(*world.living())
     world.settle()
-    found = shown(world)
+    found = metric_values(world)
     assert found['ccf_recovery_phase{phase="AwaitingMembers"}'] == 1
     assert found['ccf_recovery_candidates{result="Recovered"}'] == 3
     assert found['ccf_network_required_action{actor="Members"}'] == 1
@@ -58,13 +58,13 @@ def test_measured_metrics_match_the_declared_metrics() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.write()
     world.settle()
-    running = set(shown(world))
+    running = set(metric_values(world))
     world.kill(*world.living())
     world.settle()
     world.decide(Action.APPROVE, world.attempt.token)
     world.settle()
-    assert 'ccf_network_approval_timestamp_seconds{by="Decision"}' in shown(world)
-    measured = {name.partition("{")[0] for name in running | set(shown(world))}
+    assert 'ccf_network_approval_timestamp_seconds{by="Decision"}' in metric_values(world)
+    measured = {name.partition("{")[0] for name in running | set(metric_values(world))}
     expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume was scrubbed
     assert measured == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"
 
@@ -73,7 +73,7 @@ def test_commit_lag_measures_the_slowest_node() -> None:
     world = World().running()
     world.write(3)
     world.settle()
-    assert shown(world)["ccf_network_commit_lag"] == 0
+    assert metric_values(world)["ccf_network_commit_lag"] == 0
     observed = world.observe()
     slow = world.serving()[-1]
     commit = observed.answers[slow].commit
@@ -89,14 +89,14 @@ def test_free_space_is_reported_only_for_volumes_in_use() -> None:
     used, *_ = world.status.volumes
     used.check = check
     world.status.volumes.append(VolumeRecord(name="unused", check=check))
-    found = {name: value for name, value in shown(world).items() if name.startswith("ccf_volume_available")}
+    found = {name: value for name, value in metric_values(world).items() if name.startswith("ccf_volume_available")}
     assert found == {f'ccf_volume_available_bytes{{persistentvolumeclaim="{used.name}"}}': 20}
 
 
 def test_members_awaited_timestamp_appears_when_a_recovery_waits_for_members() -> None:
     world = World().running()
-    assert "ccf_network_members_awaited_since_timestamp_seconds" not in shown(world)
+    assert "ccf_network_members_awaited_since_timestamp_seconds" not in metric_values(world)
     world.kill(*world.living())
     world.settle()
-    since = shown(world)["ccf_network_members_awaited_since_timestamp_seconds"]
+    since = metric_values(world)["ccf_network_members_awaited_since_timestamp_seconds"]
     assert since <= world.now.timestamp()

@@ -15,7 +15,7 @@ COMMANDS = NetworkCommands("bank", "prod")
 ID = "3f2a91bc" + "0" * 56
 
 
-def known(
+def governance_with(
     *proposals: ProposalStatus, late: tuple[str, ...] = (), shares: SharesStatus | None = None
 ) -> GovernanceStatus:
     return GovernanceStatus(
@@ -46,10 +46,10 @@ def test_instructions_are_generic_if_the_governance_state_is_unknown(wording) ->
 
 
 def test_inactive_members_are_instructed_to_acknowledge_first(wording) -> None:
-    progress = proposals_so_far(known(late=("carol",)))
+    progress = proposals_so_far(governance_with(late=("carol",)))
     assert "carol" in progress
     assert progress == wording
-    said = optional(*how_to_open(COMMANDS, known(late=("carol",)), "IDENTITY")).next_step
+    said = optional(*how_to_open(COMMANDS, governance_with(late=("carol",)), "IDENTITY")).next_step
     assert (
         said.index("carol") < said.index("kubectl ccf ack bank -n prod") < said.index("kubectl ccf open bank -n prod")
     )
@@ -57,7 +57,7 @@ def test_inactive_members_are_instructed_to_acknowledge_first(wording) -> None:
 
 
 def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:
-    governance = known(opening("alice", missing=("bob", "carol")))
+    governance = governance_with(opening("alice", missing=("bob", "carol")))
     progress = proposals_so_far(governance)
     assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
     assert progress == wording
@@ -68,18 +68,20 @@ def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:
 
 
 def test_message_for_a_proposal_without_ballots_matches_the_golden_file(wording) -> None:
-    assert proposals_so_far(known(opening(missing=("alice",)))) == wording
+    assert proposals_so_far(governance_with(opening(missing=("alice",)))) == wording
 
 
 def test_unrelated_proposal_does_not_change_the_opening_instructions(wording) -> None:
     other = opening("alice").model_copy(update={"opens": False})
-    assert proposals_so_far(known(other)) == proposals_so_far(known())
-    assert how_to_open(COMMANDS, known(other), "IDENTITY") == how_to_open(COMMANDS, known(), "IDENTITY")
-    assert proposals_so_far(known(other)) == wording
+    assert proposals_so_far(governance_with(other)) == proposals_so_far(governance_with())
+    assert how_to_open(COMMANDS, governance_with(other), "IDENTITY") == how_to_open(
+        COMMANDS, governance_with(), "IDENTITY"
+    )
+    assert proposals_so_far(governance_with(other)) == wording
 
 
 def test_proposer_is_instructed_to_withdraw_a_proposal_still_open_after_all_ballots(wording) -> None:
-    said = optional(*how_to_open(COMMANDS, known(opening("alice", "bob", "carol")), "IDENTITY")).next_step
+    said = optional(*how_to_open(COMMANDS, governance_with(opening("alice", "bob", "carol")), "IDENTITY")).next_step
     assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
     assert "alice" in said
     assert said == wording
@@ -91,6 +93,6 @@ def test_share_instruction_names_only_members_who_have_not_reported_a_share(word
     assert "bob" in shares_so_far(one)
     assert shares_so_far(one) == wording
     assert how_to_submit_shares(COMMANDS, None).command == "kubectl ccf submit-share bank -n prod"
-    said = str(how_to_submit_shares(COMMANDS, known(shares=one)))
+    said = str(how_to_submit_shares(COMMANDS, governance_with(shares=one)))
     assert [name for name in ("alice", "bob", "carol") if name in said] == ["alice", "carol"]
     assert "kubectl ccf submit-share bank -n prod" in said

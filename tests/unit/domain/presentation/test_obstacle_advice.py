@@ -9,7 +9,7 @@ from ccf_operator.domain.presentation.obstacle_advice import ADVICE, step_for
 from unit.domain.given import START
 
 
-def told(source: ObstacleSource, reason: str, message: str, about: str = "Pod bank-3") -> str:
+def advice_for(source: ObstacleSource, reason: str, message: str, about: str = "Pod bank-3") -> str:
     obstacle = Obstacle(source=source, object=about, reason=reason, message=message, culprit="m1", since=START)
     return str(step_for(obstacle, "bank"))
 
@@ -49,13 +49,13 @@ def told(source: ObstacleSource, reason: str, message: str, about: str = "Pod ba
 def test_advice_names_the_object_that_causes_the_obstacle(
     source: ObstacleSource, reason: str, message: str, named: str
 ) -> None:
-    assert named in told(source, reason, message)
+    assert named in advice_for(source, reason, message)
 
 
 def test_each_obstacle_kind_has_one_advice_that_renders_with_any_message() -> None:
     assert max(Counter((one.source, one.reason) for one in ADVICE).values()) == 1
     for one in ADVICE:
-        said = told(one.source, one.reason, "{braces} and nothing known")
+        said = advice_for(one.source, one.reason, "{braces} and nothing known")
         assert said
         assert "{" not in said
         assert not said.startswith("members")

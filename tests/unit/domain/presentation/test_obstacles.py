@@ -25,7 +25,7 @@ def obstacle(
     return Obstacle(source=source, object=about, reason=reason, message=said, since=at(since))
 
 
-def kept(*found: Obstacle, known: Sequence[Obstacle] = ()) -> list[tuple[str, str, int]]:
+def tracked(*found: Obstacle, known: Sequence[Obstacle] = ()) -> list[tuple[str, str, int]]:
     return [
         (one.object, one.message, round((one.since - given.START).total_seconds()))
         for one in tracking.updated_obstacles(known, found)
@@ -34,15 +34,18 @@ def kept(*found: Obstacle, known: Sequence[Obstacle] = ()) -> list[tuple[str, st
 
 def test_persistent_obstacle_keeps_its_timestamp_and_gets_the_latest_message() -> None:
     again, new = obstacle(said="and\n  again", since=9), obstacle("Pod b", said="new", since=9)
-    assert kept(again, new, known=[obstacle(said="once", since=3)]) == [("Pod a", "and again", 3), ("Pod b", "new", 9)]
+    assert tracked(again, new, known=[obstacle(said="once", since=3)]) == [
+        ("Pod a", "and again", 3),
+        ("Pod b", "new", 9),
+    ]
 
 
 def test_resolved_obstacle_is_removed() -> None:
-    assert kept(known=[obstacle()]) == []
+    assert tracked(known=[obstacle()]) == []
 
 
 def test_duplicate_obstacle_is_kept_once() -> None:
-    assert kept(obstacle(said="first"), obstacle(said="second")) == [("Pod a", "first", 0)]
+    assert tracked(obstacle(said="first"), obstacle(said="second")) == [("Pod a", "first", 0)]
 
 
 def test_obstacles_are_sorted_by_source_and_capped() -> None:

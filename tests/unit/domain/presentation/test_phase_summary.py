@@ -50,7 +50,7 @@ FIRST = record("a", command=Command.START, volume="v-a")
 UNOPENED = ServiceStatus(public_key=OLD, certificate="PEM")
 
 
-def told(of: NetworkStatus, *, governance: MembershipChanges | None = None, **observed: Any) -> Summary:
+def summary_of(of: NetworkStatus, *, governance: MembershipChanges | None = None, **observed: Any) -> Summary:
     ctx = context(of, **observed)
     running = of.attempt
     key = running.winner.public_key if running is not None and running.winner is not None else None
@@ -67,7 +67,7 @@ def verdict(which: Verdict, **fields: Any) -> QuorumStatus:
 
 def test_name_conflict_blocks_a_new_network() -> None:
     taken = ("PodDisruptionBudget bank-trusted", "Service bank")
-    summary = told(status(FIRST, service=service(opened_at=None, public_key=None)), name_taken=taken)
+    summary = summary_of(status(FIRST, service=service(opened_at=None, public_key=None)), name_taken=taken)
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "NameTaken")
     assert "Service bank" in summary.next_step
     mark = f"{labels.NETWORK_UID}={UID}"
@@ -75,24 +75,27 @@ def test_name_conflict_blocks_a_new_network() -> None:
 
 
 def test_name_conflict_does_not_hide_the_state_of_an_open_service() -> None:
-    assert told(status(FIRST), name_taken=("PodDisruptionBudget bank-recovery",)).reason != "NameTaken"
+    assert summary_of(status(FIRST), name_taken=("PodDisruptionBudget bank-recovery",)).reason != "NameTaken"
 
 
 def test_orphaned_volumes_block_and_offer_adoption_only_if_they_have_a_ledger() -> None:
     unknown = OrphanedVolume(name="v-x", uid="u", shows="holds who knows what")
-    summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
+    summary = summary_of(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[unknown])))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
     assert "v-x" in summary.message
     assert unknown.shows in summary.message
     assert '"token": "found-1", "action": "Ignore"' in summary.next_step
     assert "Adopt" not in summary.next_step
     ledger = unknown.model_copy(update={"service": OLD})
-    assert "Adopt" in told(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[ledger]))).next_step
+    assert (
+        "Adopt"
+        in summary_of(NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=[ledger]))).next_step
+    )
 
 
 def test_no_decision_is_offered_while_orphaned_volumes_are_scanned(wording) -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=OLD, being_read=n == 2) for n in range(3)]
-    summary = told(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
+    summary = summary_of(NetworkStatus(orphaned_volumes=OrphanedVolumes(volumes=volumes)))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "VolumesFound")
     assert summary.next_step == wording
     assert "CCFRecoveryDecision" not in summary.next_step
@@ -123,14 +126,14 @@ def test_scan_advice_is_omitted_if_the_scanned_volume_has_an_obstacle() -> None:
 )
 def test_missing_inputs_are_reported_until_the_first_node_runs(nodes: Any) -> None:
     of = status(*nodes, service=ServiceStatus())
-    summary = told(of, inputs=inputs("ConfigMap constitution does not exist"), claims={})
+    summary = summary_of(of, inputs=inputs("ConfigMap constitution does not exist"), claims={})
     assert (summary.phase, summary.reason) == (Phase.CREATING, "InputsMissing")
     assert "constitution" in summary.message
 
 
 def test_failed_first_node_is_reported_with_its_error_and_next_steps(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end().model_copy(update={"message": "bad threshold", "exit_code": 105})})
-    summary = told(status(gone, service=ServiceStatus()))
+    summary = summary_of(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert "105" in summary.message
     assert "bad threshold" in summary.message
@@ -141,7 +144,7 @@ def test_failed_first_node_is_reported_with_its_error_and_next_steps(wording) ->
 
 def test_first_node_that_never_started_is_reported_as_being_retried() -> None:
     rejected = end(TerminationEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
-    summary = told(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
+    summary = summary_of(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.CREATING, "StartFailed")
     assert health_of(summary.phase, summary.reason) is Health.WORKS
     assert (summary.phase, summary.reason) in {(phase, one.reason) for one in MEANINGS for phase in one.phases}
@@ -151,7 +154,7 @@ def test_first_node_that_may_have_run_unobserved_blocks_the_network() -> None:
     evicted = end(TerminationEvidence.NEVER_STARTED).model_copy(
         update={"reason": "Evicted", "message": "low on memory", "exit_code": None, "unseen": True}
     )
-    summary = told(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
+    summary = summary_of(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert "Evicted" in summary.message
     assert "low on memory" in summary.message
@@ -160,7 +163,7 @@ def test_first_node_that_may_have_run_unobserved_blocks_the_network() -> None:
 
 def test_killed_first_node_blocks_with_advice_to_delete_the_network(wording) -> None:
     gone = FIRST.model_copy(update={"ended": end()})
-    summary = told(status(gone, service=ServiceStatus()))
+    summary = summary_of(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert summary.next_step == wording
     assert "delete ccf" in summary.next_step
@@ -168,7 +171,7 @@ def test_killed_first_node_blocks_with_advice_to_delete_the_network(wording) -> 
 
 def test_one_adopt_command_is_offered_for_each_possible_service() -> None:
     volumes = [OrphanedVolume(name=f"v-{n}", uid=f"u{n}", service=key) for n, key in enumerate((OLD, NEW))]
-    summary = told(
+    summary = summary_of(
         NetworkStatus(orphaned_volumes=OrphanedVolumes(token="found-1", volumes=volumes, to_choose_from=["v-0", "v-1"]))
     )
     for one in ("v-0", "v-1"):
@@ -177,11 +180,11 @@ def test_one_adopt_command_is_offered_for_each_possible_service() -> None:
 
 def test_message_reports_why_the_first_node_is_pending(wording) -> None:
     of = status(FIRST, service=ServiceStatus())
-    unplaced = told(of, pods={"a": pod("a", unschedulable="no machine")}).message
+    unplaced = summary_of(of, pods={"a": pod("a", unschedulable="no machine")}).message
     assert "no machine" in unplaced
     assert unplaced == wording
     stuck = pod("a", stage=ContainerView(waiting_reason="ImagePullBackOff", waiting_message="no such image"))
-    pulling = told(of, pods={"a": stuck}).message
+    pulling = summary_of(of, pods={"a": stuck}).message
     assert "ImagePullBackOff" in pulling
     assert "no such image" in pulling
 
@@ -192,14 +195,14 @@ def test_unresponsive_first_node_or_joiner_is_reported_with_its_address(wording)
     )
     first = FIRST.model_copy(update={"silence": silence, "node_id": None})
     of = status(first, service=ServiceStatus())
-    assert silence.address not in told(of, after=29).message
-    assert told(of, after=29).message == wording
-    summary = told(of, after=30)
+    assert silence.address not in summary_of(of, after=29).message
+    assert summary_of(of, after=29).message == wording
+    summary = summary_of(of, after=30)
     assert (summary.phase, summary.reason) == (Phase.CREATING, "Starting")
     assert silence.address in summary.message
     assert summary.message == wording
     joiner = record("j", node_id=None, silence=silence)
-    summary = told(status(FIRST.model_copy(update={"joined_at": at(0)}), joiner, service=UNOPENED), after=30)
+    summary = summary_of(status(FIRST.model_copy(update={"joined_at": at(0)}), joiner, service=UNOPENED), after=30)
     assert silence.address in summary.message
     assert summary.message == wording
 
@@ -207,7 +210,7 @@ def test_unresponsive_first_node_or_joiner_is_reported_with_its_address(wording)
 def test_join_failures_appear_in_the_message(wording) -> None:
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 134)")
     of = status(FIRST.model_copy(update={"joined_at": at(0)}), service=UNOPENED, join_failures=failures)
-    summary = told(of)
+    summary = summary_of(of)
     assert (summary.phase, summary.reason) == (Phase.CREATING, "Joining")
     assert failures.message in summary.message
     assert summary.message == wording
@@ -215,18 +218,18 @@ def test_join_failures_appear_in_the_message(wording) -> None:
 
 @pytest.mark.parametrize("judged", [Verdict.LOST, Verdict.SUSPECTED])
 def test_advice_never_deletes_the_pvcs_of_a_possibly_opened_service(judged: Verdict, wording) -> None:
-    summary = told(status(FIRST, service=UNOPENED, quorum=verdict(judged)))
+    summary = summary_of(status(FIRST, service=UNOPENED, quorum=verdict(judged)))
     assert "kubectl -n default delete ccf bank" in summary.next_step
     assert "pvc" not in summary.next_step
     assert summary.next_step == wording
 
 
 def test_quorum_loss_before_the_opening_blocks_the_network() -> None:
-    summary = told(status(FIRST, service=UNOPENED, quorum=verdict(Verdict.LOST)))
+    summary = summary_of(status(FIRST, service=UNOPENED, quorum=verdict(Verdict.LOST)))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "LostBeforeOpen")
 
 
-KNOWN = GovernanceStatus(
+GOVERNANCE = GovernanceStatus(
     service=OLD,
     members=MembersStatus(active=2, total=3, not_active=["carol"], recovery=["alice", "bob"]),
     proposals=[
@@ -238,7 +241,7 @@ KNOWN = GovernanceStatus(
 
 def test_ballots_and_next_steps_are_reported_before_the_opening(wording) -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
-    summary = told(status(*nodes, service=UNOPENED, governance=KNOWN))
+    summary = summary_of(status(*nodes, service=UNOPENED, governance=GOVERNANCE))
     assert all(data in summary.message for data in ("abababab", "alice", "bob"))
     assert summary.message == wording
     assert summary.next_step.index("carol") < summary.next_step.index("kubectl ccf ack bank -n default")
@@ -248,9 +251,9 @@ def test_ballots_and_next_steps_are_reported_before_the_opening(wording) -> None
 
 def test_suspected_loss_before_the_opening_is_not_reported_as_awaiting_members() -> None:
     nodes = [record(n, joined_at=at(0)) for n in "abc"]
-    assert told(status(*nodes, service=UNOPENED)).phase is Phase.AWAITING_OPEN
+    assert summary_of(status(*nodes, service=UNOPENED)).phase is Phase.AWAITING_OPEN
     of = status(*nodes, service=UNOPENED, quorum=verdict(Verdict.SUSPECTED))
-    assert told(of).reason == "QuorumSuspected"
+    assert summary_of(of).reason == "QuorumSuspected"
 
 
 # Open
@@ -258,10 +261,10 @@ def test_suspected_loss_before_the_opening_is_not_reported_as_awaiting_members()
 
 def test_quorum_loss_without_an_attempt_blocks_only_if_recovery_is_disabled() -> None:
     of = status(record("a"), quorum=verdict(Verdict.LOST))
-    disabled = told(of, spec=spec(recovery={"mode": "Disabled"}))
+    disabled = summary_of(of, spec=spec(recovery={"mode": "Disabled"}))
     assert (disabled.phase, disabled.reason) == (Phase.BLOCKED, "RecoveryDisabled")
     assert '"mode":"Automatic"' in disabled.next_step
-    between = told(of)
+    between = summary_of(of)
     assert (between.phase, between.reason) == (Phase.RECOVERING, "BetweenAttempts")
 
 
@@ -275,7 +278,7 @@ def test_last_phase_is_kept_during_a_brief_outage_only_if_its_reason_is_valid(re
 def test_suspected_loss_on_an_unready_host_advises_the_out_of_service_taint(wording) -> None:
     dark = {"m1": machine(ready=False)}
     of = status(record("a"), quorum=verdict(Verdict.SUSPECTED), configuration=configuration("a"))
-    summary = told(of, machines=dark)
+    summary = summary_of(of, machines=dark)
     assert (summary.phase, summary.reason) == (Phase.DEGRADED, "QuorumSuspected")
     assert summary.required.kind is ActionKind.RELEASE_MACHINES
     assert summary.next_step == wording
@@ -286,30 +289,30 @@ def test_node_that_needs_a_terminated_joiner_for_quorum_gets_advice_to_delete_it
     # CCF facts §0.9. The node's own report does not prove the loss, but it shows which action would.
     of = status(record("a"), record("j", ended=end()), quorum=verdict(Verdict.SUSPECTED))
     said = {"a": answers("a", configs=[config("a"), config("a", "j", seqno=30)])}
-    assert "kubectl -n default delete pod a" in told(of, answers=said).next_step
+    assert "kubectl -n default delete pod a" in summary_of(of, answers=said).next_step
 
 
 def test_summary_distinguishes_terminated_unresponsive_and_healthy_nodes(wording) -> None:
     abc = configuration("a", "b", "c")
     nodes = [record("a"), record("b"), record("c", ended=end())]
-    dead = told(
+    dead = summary_of(
         status(*nodes, configuration=abc, quorum=verdict(Verdict.DEGRADED)), governance=MembershipChanges(ended=("x",))
     )
     assert (dead.phase, dead.reason) == (Phase.DEGRADED, "NodesEnded")
     assert "remove_node x" in dead.next_step
     failures = JoinFailures(count=3, last_at=at(0), message="j: it ended (exit code 0)")
-    alone = told(status(*nodes, configuration=abc, quorum=verdict(Verdict.DEGRADED), join_failures=failures))
+    alone = summary_of(status(*nodes, configuration=abc, quorum=verdict(Verdict.DEGRADED), join_failures=failures))
     assert failures.message in alone.message
     assert alone.message == wording
-    silent = told(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.DEGRADED)))
+    silent = summary_of(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.DEGRADED)))
     assert (silent.phase, silent.reason, silent.message) == (Phase.DEGRADED, "NodesSilent", "what was seen")
-    whole = told(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.HEALTHY)))
+    whole = summary_of(status(*nodes[:2], record("c"), configuration=abc, quorum=verdict(Verdict.HEALTHY)))
     assert (whole.phase, whole.next_step) == (Phase.RUNNING, "")
 
 
 def test_trust_and_removal_are_requested_in_one_proposal(wording) -> None:
     asked = MembershipChanges(trust=(record("n"),), ended=(node_id("c"),))
-    summary = told(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
+    summary = summary_of(status(record("a"), record("c"), quorum=verdict(Verdict.HEALTHY)), governance=asked)
     required = summary.required
     assert (required.actor, required.kind) == (Actor.MEMBERS, ActionKind.TRUST_OR_REMOVE_NODES)
     assert f"transition_node_to_trusted {node_id('n')}" in summary.next_step
@@ -323,7 +326,7 @@ def with_operator_member(**fields: Any) -> Summary:
     of.operator_member = OperatorMemberStatus(member_id="0e", **fields)
     of.quorum = QuorumStatus(verdict=Verdict.DEGRADED)
     asked = MembershipChanges(trust=(record("j"),), ended=(node_id("c"),))
-    return told(of, governance=asked, answers=quorum("a", "b", members="abc"))
+    return summary_of(of, governance=asked, answers=quorum("a", "b", members="abc"))
 
 
 def test_membership_change_needs_members_only_if_the_operator_member_is_unusable() -> None:
@@ -358,7 +361,7 @@ WINNER = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
 
 def test_summary_includes_the_reason_and_message_of_the_attempt(wording) -> None:
     of = recovering(AttemptPhase.RECOVERING, reason="TryingAgain", message="v-a will be tried again")
-    summary = told(status(attempt=of))
+    summary = summary_of(status(attempt=of))
     assert (summary.phase, summary.reason) == (Phase.RECOVERING, "TryingAgain")
     assert summary.message == wording
     assert "v-a will be tried again" in summary.message
@@ -366,19 +369,19 @@ def test_summary_includes_the_reason_and_message_of_the_attempt(wording) -> None
 
 def test_approval_advice_differs_when_data_may_be_lost(wording) -> None:
     lost = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="m", possible_loss=["l"])
-    assert told(status(attempt=lost)).next_step == wording
+    assert summary_of(status(attempt=lost)).next_step == wording
     ready = recovering(AttemptPhase.AWAITING_APPROVAL, reason="ApprovalRequired", message="ready")
-    assert '"action": "Approve"' in told(status(attempt=ready)).next_step
-    assert told(status(attempt=ready)).next_step != told(status(attempt=lost)).next_step
+    assert '"action": "Approve"' in summary_of(status(attempt=ready)).next_step
+    assert summary_of(status(attempt=ready)).next_step != summary_of(status(attempt=lost)).next_step
 
 
 def test_joining_phase_reports_pending_joiners_and_remaining_losers(wording) -> None:
     of = chosen(AttemptPhase.JOINING)
     said = quorum("r-a", key=NEW, status="Recovering")
     j = record("j", attempt=1, planned_at=at(0))
-    assert told(status(WINNER, j, attempt=of), answers=said).message == wording
+    assert summary_of(status(WINNER, j, attempt=of), answers=said).message == wording
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
-    summary = told(status(WINNER, left, attempt=of), answers=said)
+    summary = summary_of(status(WINNER, left, attempt=of), answers=said)
     assert summary.reason == "LosersRemain"
     assert "r-b" in summary.message
     assert "out-of-service" in summary.next_step
@@ -386,12 +389,12 @@ def test_joining_phase_reports_pending_joiners_and_remaining_losers(wording) -> 
 
 def test_recovered_network_without_a_primary_gets_advice_after_30_seconds() -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS, leaderless_since=at(0)))
-    electing = told(of, after=29)
+    electing = summary_of(of, after=29)
     assert (electing.phase, electing.reason, electing.next_step) == (Phase.AWAITING_MEMBERS, "Electing", "")
-    summary = told(of, after=30)
+    summary = summary_of(of, after=30)
     assert (summary.phase, summary.reason) == (Phase.RECOVERING, "NoPrimary")
     assert "kubectl -n default delete pod r-a" in summary.next_step
-    gone = told(of, after=30, pods={}).next_step
+    gone = summary_of(of, after=30, pods={}).next_step
     assert "delete pod" not in gone
     assert "out-of-service" in gone
 
@@ -408,20 +411,22 @@ def test_recovered_network_without_a_primary_gets_advice_after_30_seconds() -> N
 )
 def test_reason_and_next_step_follow_the_state_of_the_recovered_service(said: str, state: str, reason: str) -> None:
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
-    summary = told(of, answers=quorum("r-a", key=NEW, status=said, state=state))
+    summary = summary_of(of, answers=quorum("r-a", key=NEW, status=said, state=state))
     assert (summary.phase, summary.reason) == (Phase.AWAITING_MEMBERS, reason)
     assert bool(summary.next_step) == (reason in ("AcceptService", "RecoveryShares"))
 
 
 def test_ballots_shares_and_next_steps_are_reported_after_a_recovery(wording) -> None:
-    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=KNOWN)
-    accept = told(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
+    of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS), governance=GOVERNANCE)
+    accept = summary_of(of, answers=quorum("r-a", key=NEW, status="Recovering", state="PartOfPublicNetwork"))
     assert (accept.reason, accept.required.kind) == ("AcceptService", ActionKind.ACCEPT_SERVICE)
     assert accept.message == wording
     assert "kubectl ccf vote bank abababab yes -n default" in accept.next_step
     assert "/node/service/previous_identity" in accept.next_step
     assert "r-a.bank-nodes.default" in accept.next_step
-    shares = told(of, answers=quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork"))
+    shares = summary_of(
+        of, answers=quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork")
+    )
     assert (shares.reason, shares.required.kind) == ("RecoveryShares", ActionKind.SUBMIT_SHARES)
     assert "alice" in shares.message
     assert shares.message == wording
@@ -435,7 +440,7 @@ def test_message_reports_decryption_progress(wording) -> None:
     assert said.state is not None
     far = replace(said, state=replace(said.state, last_recovered_seqno=800, recovery_target_seqno=3948))
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
-    message = told(of, answers={"r-a": far}).message
+    message = summary_of(of, answers={"r-a": far}).message
     assert "800" in message
     assert "3948" in message
     assert message == wording
@@ -444,7 +449,7 @@ def test_message_reports_decryption_progress(wording) -> None:
 def test_nodes_that_are_missing_from_a_recovered_service_are_named(wording) -> None:
     of = status(WINNER, record("late", attempt=1), attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     shares = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork")
-    said = told(of, answers=shares).message
+    said = summary_of(of, answers=shares).message
     assert said == wording
 
 
@@ -453,6 +458,6 @@ def test_started_recovery_names_nodes_that_may_have_run_unobserved(wording) -> N
     unseen.unseen = True
     known = record("b", ended=unseen), record("c", ended=end(TerminationEvidence.NEVER_STARTED))
     begun = Start(token="start-1", attempt=1, decision="drill", at=at(0), ending_since=at(0))
-    summary = told(status(record("a", ended=end()), *known, start=begun), after=10**4)
+    summary = summary_of(status(record("a", ended=end()), *known, start=begun), after=10**4)
     assert summary.message == wording
     assert "out-of-service" in summary.next_step

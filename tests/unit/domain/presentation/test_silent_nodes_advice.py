@@ -52,9 +52,9 @@ from unit.domain.presentation.summaries import Summary, summarize
 NAMES = "abc"
 TIMED_OUT = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 READY = {"m1": machine()}
-DARK = {"m1": machine(ready=False)}
-BEHIND = {labels.TRAFFIC: "true"}
-ENDS = ("kubectl taint", "delete pod", "delete ccf", "delete its Node object", "recovery start", '"Start"')
+NOT_READY = {"m1": machine(ready=False)}
+TRAFFIC_LABEL = {labels.TRAFFIC: "true"}
+DESTRUCTIVE_STEPS = ("kubectl taint", "delete pod", "delete ccf", "delete its Node object", "recovery start", '"Start"')
 """Fragments of advice that stops a node, directly or indirectly."""
 
 
@@ -62,7 +62,7 @@ def silence(ip: str = "10.0.0.1") -> Silence:
     return Silence(since=at(0), cause=UnresponsiveCause.TIMED_OUT, address=f"{ip}:8443", words="connection timed out")
 
 
-def silent_service(**fields: Any) -> NetworkStatus:
+def unresponsive_service(**fields: Any) -> NetworkStatus:
     nodes = [record(n, silence=silence(), command=Command.START if n == "a" else Command.JOIN) for n in NAMES]
     known: dict[str, Any] = {
         "configuration": configuration(*NAMES),
@@ -72,10 +72,10 @@ def silent_service(**fields: Any) -> NetworkStatus:
 
 
 def pods(**fields: Any) -> dict[str, PodView]:
-    return {name: pod(name, labels=BEHIND, **fields) for name in NAMES}
+    return {name: pod(name, labels=TRAFFIC_LABEL, **fields) for name in NAMES}
 
 
-def told(of: NetworkStatus, **observed: Any) -> Summary:
+def summary_of(of: NetworkStatus, **observed: Any) -> Summary:
     ctx = context(of, **{"after": 60, "pods": pods(), **observed})
     winner = of.attempt.winner if of.attempt is not None else None
     recovering = view_service(ctx, winner.public_key, ctx.status.nodes) if winner is not None else None
@@ -84,11 +84,11 @@ def told(of: NetworkStatus, **observed: Any) -> Summary:
 
 def network_comes_first(text: str) -> bool:
     """Return whether the advice checks the network before any command that stops a node."""
-    return 0 <= text.find("kubectl get networkpolicy") < first_that_ends(text)
+    return 0 <= text.find("kubectl get networkpolicy") < first_destructive_index(text)
 
 
-def first_that_ends(text: str) -> int:
-    return min((text.index(one) for one in ENDS if one in text), default=len(text))
+def first_destructive_index(text: str) -> int:
+    return min((text.index(one) for one in DESTRUCTIVE_STEPS if one in text), default=len(text))
 
 
 # Evidence from Kubernetes that a node is running
@@ -98,7 +98,7 @@ def first_that_ends(text: str) -> int:
     ("pod_view", "machines", "alive"),
     [
         (pod("a"), READY, True),
-        (pod("a"), DARK, False),
+        (pod("a"), NOT_READY, False),
         (pod("a"), {"m1": machine(out_of_service=True)}, False),
         (pod("a"), {}, False),
         (pod("a", ready=True), None, True),
@@ -127,8 +127,8 @@ def test_node_counts_as_running_only_if_its_pod_and_host_confirm_it(
 def test_evidence_of_life_counts_running_pods_and_ready_endpoints(
     behind: str, ready: str, counts: list[int], wording
 ) -> None:
-    observed_pods = {n: pod(n, labels=BEHIND if n in behind else {}, ready=n in ready) for n in NAMES}
-    ctx = context(silent_service(), pods=observed_pods)
+    observed_pods = {n: pod(n, labels=TRAFFIC_LABEL if n in behind else {}, ready=n in ready) for n in NAMES}
+    ctx = context(unresponsive_service(), pods=observed_pods)
     said = evidence_of_life(ctx, ctx.status.nodes)
     assert sorted(map(int, re.findall(r"\b\d+\b", said))) == sorted(counts)
     assert "m1" in said
@@ -148,10 +148,12 @@ def test_advice_depends_on_pod_state_host_state_and_operator_isolation(
 ) -> None:
     observed_pods = pods(ready=ready) if running else {}
     operator = OperatorView(pods=6, networks=2, unreached_since=None if others_reached else at(0))
-    summary = told(silent_service(), pods=observed_pods, machines=READY if machine_ready else DARK, operator=operator)
+    summary = summary_of(
+        unresponsive_service(), pods=observed_pods, machines=READY if machine_ready else NOT_READY, operator=operator
+    )
     if not others_reached and running and machine_ready:
         assert summary.reason == "OperatorIsolated"
-        assert first_that_ends(summary.next_step) == len(summary.next_step), summary.next_step
+        assert first_destructive_index(summary.next_step) == len(summary.next_step), summary.next_step
         return
     assert summary.reason == "QuorumSuspected"
     assert '"Start"' in summary.next_step, "it stays possible"
@@ -168,7 +170,9 @@ def test_advice_depends_on_pod_state_host_state_and_operator_isolation(
 
 def test_network_checks_precede_the_taint_if_only_some_hosts_are_down(wording) -> None:
     observed_pods = {**pods(), "c": pod("c", machine="m2")}
-    summary = told(silent_service(), pods=observed_pods, machines={"m1": machine(), "m2": machine("m2", ready=False)})
+    summary = summary_of(
+        unresponsive_service(), pods=observed_pods, machines={"m1": machine(), "m2": machine("m2", ready=False)}
+    )
     assert network_comes_first(summary.next_step)
     assert "kubectl taint" in summary.next_step
     assert summary.next_step == wording
@@ -176,7 +180,7 @@ def test_network_checks_precede_the_taint_if_only_some_hosts_are_down(wording) -
 
 def test_responsive_nodes_without_a_primary_get_advice_to_check_the_peer_port(wording) -> None:
     said = {n: answers(n, configs=[config(*NAMES)]) for n in NAMES}
-    summary = told(silent_service(), answers=said)
+    summary = summary_of(unresponsive_service(), answers=said)
     assert network_comes_first(summary.next_step)
     assert "8081" in summary.next_step
     assert "kubectl taint" not in summary.next_step
@@ -185,49 +189,49 @@ def test_responsive_nodes_without_a_primary_get_advice_to_check_the_peer_port(wo
 
 def test_advice_does_not_stop_an_unresponsive_minority_that_still_runs() -> None:
     degraded = QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c")
-    of = silent_service(quorum=degraded)
+    of = unresponsive_service(quorum=degraded)
     of.nodes[0].silence = of.nodes[1].silence = None
     said = quorum("a", "b", members=NAMES)
-    summary = told(of, answers=said)
+    summary = summary_of(of, answers=said)
     assert summary.reason == "NodesSilent"
     assert network_comes_first(summary.next_step)
-    assert first_that_ends(summary.next_step) == len(summary.next_step)
-    dark = told(of, answers=said, pods={**pods(), "c": pod("c", machine="m2")}, machines={**READY})
+    assert first_destructive_index(summary.next_step) == len(summary.next_step)
+    dark = summary_of(of, answers=said, pods={**pods(), "c": pod("c", machine="m2")}, machines={**READY})
     assert "kubectl taint" in dark.next_step
 
 
 def test_fenced_node_without_proof_of_termination_gets_advice_to_check_its_container(wording) -> None:
-    of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
+    of = unresponsive_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
     over = pod("c", phase="Failed", reason="NodeAffinity", deleting=True, ccf=ContainerView())
-    summary = told(of, answers=quorum("a", "b", members=NAMES), pods={**pods(), "c": over})
+    summary = summary_of(of, answers=quorum("a", "b", members=NAMES), pods={**pods(), "c": over})
     assert "crictl ps" in summary.next_step
     assert summary.next_step == wording
 
 
 @pytest.mark.parametrize("left", [{}, {"c": pod("c", machine="m2", deleting=True)}], ids=["pod gone", "machine down"])
 def test_fenced_node_with_a_missing_pod_or_failed_host_gets_advice_to_taint(left: dict[str, PodView]) -> None:
-    of = silent_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
+    of = unresponsive_service(quorum=QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0))
     others = {name: it for name, it in pods().items() if name != "c"}
     machines = {**READY, "m2": machine("m2", ready=False)}
-    summary = told(of, answers=quorum("a", "b", members=NAMES), pods={**others, **left}, machines=machines)
+    summary = summary_of(of, answers=quorum("a", "b", members=NAMES), pods={**others, **left}, machines=machines)
     assert "kubectl taint" in summary.next_step
 
 
 def test_missing_pod_on_a_healthy_host_gets_advice_to_check_its_container(wording) -> None:
-    of = silent_service()
+    of = unresponsive_service()
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
-    summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
+    summary = summary_of(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
     assert "crictl ps --name ccf" in summary.next_step
     assert "m1" in summary.next_step
     assert summary.next_step == wording
 
 
 def test_doubted_loss_with_a_missing_pod_advises_a_container_check_and_an_abort(wording) -> None:
-    of = silent_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
+    of = unresponsive_service(attempt=attempt(candidate("a"), phase="Recovering", reason="LossDoubted"))
     of.nodes[2] = record("c", stop="Fenced", started_at=at(0), machine=Machine(name="m1"))
-    summary = told(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
+    summary = summary_of(of, pods={name: it for name, it in pods().items() if name != "c"}, machines={**READY})
     assert summary.required.decision is Action.ABORT
     assert "crictl ps" in summary.next_step
     assert summary.next_step == wording
@@ -238,16 +242,16 @@ def test_doubted_loss_with_a_missing_pod_advises_a_container_check_and_an_abort(
 
 def test_operator_connectivity_is_checked_first_if_there_is_only_one_network() -> None:
     operator = OperatorView("op-1", "ops", "m9", pods=3, networks=1, unreached_since=at(0))
-    summary = told(silent_service(), operator=operator)
+    summary = summary_of(unresponsive_service(), operator=operator)
     assert summary.reason == "QuorumSuspected"
     own, nodes = summary.next_step.index("networkpolicy -n ops"), summary.next_step.index("networkpolicy -n default")
-    assert own < nodes < first_that_ends(summary.next_step)
+    assert own < nodes < first_destructive_index(summary.next_step)
     assert "kubectl -n ops exec op-1 -- python3 -c" in summary.next_step
 
 
 def test_isolated_operator_reports_its_own_host(wording) -> None:
     operator = OperatorView("op-1", "ops", "m9", pods=6, networks=2, unreached_since=at(0))
-    summary = told(silent_service(), operator=operator)
+    summary = summary_of(unresponsive_service(), operator=operator)
     assert summary.reason == "OperatorIsolated"
     assert "m9" in summary.message
     assert summary.message == wording
@@ -263,12 +267,12 @@ def starting(**fields: Any) -> NodeRecord:
 
 def test_unresponsive_first_node_has_a_next_step(wording) -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
-    summary = told(of)
+    summary = summary_of(of)
     assert summary.reason == "Starting"
     assert "10.0.0.1:8443" in summary.message
     assert summary.message == wording
     assert network_comes_first(summary.next_step)
-    dark = told(of, machines=DARK)
+    dark = summary_of(of, machines=NOT_READY)
     assert not network_comes_first(dark.next_step)
     assert "kubectl taint" in dark.next_step
 
@@ -276,23 +280,23 @@ def test_unresponsive_first_node_has_a_next_step(wording) -> None:
 def test_ipv6_only_pod_network_is_reported() -> None:
     of = status(starting(), service=service(opened_at=None, public_key=None))
     of.nodes[0].silence = silence("[fd00::7]")
-    summary = told(of, pods={"a": pod("a", ip="fd00::7")})
+    summary = summary_of(of, pods={"a": pod("a", ip="fd00::7")})
     assert "[fd00::7]:8443" in summary.message
     assert "IPv4" in summary.next_step
 
 
 def test_network_checks_precede_deletion_while_nodes_of_an_unopened_service_run(wording) -> None:
-    of = silent_service(service=service(opened_at=None))
-    summary = told(of)
+    of = unresponsive_service(service=service(opened_at=None))
+    summary = summary_of(of)
     assert summary.reason == "QuorumSuspected"
     assert network_comes_first(summary.next_step)
     assert "delete ccf" in summary.next_step
     assert summary.next_step == wording
-    dark = told(of, machines=DARK).next_step
+    dark = summary_of(of, machines=NOT_READY).next_step
     assert not network_comes_first(dark)
     assert "kubectl -n default delete ccf" in dark
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
-    assert first_that_ends((summary := told(of, operator=cut_off)).next_step) == len(summary.next_step)
+    assert first_destructive_index((summary := summary_of(of, operator=cut_off)).next_step) == len(summary.next_step)
 
 
 # During a recovery
@@ -301,29 +305,29 @@ def test_network_checks_precede_deletion_while_nodes_of_an_unopened_service_run(
 def test_unresponsive_candidate_is_reported_with_network_checks(wording) -> None:
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.RECOVERING))
-    summary = told(of, pods={"r-a": pod("r-a")})
+    summary = summary_of(of, pods={"r-a": pod("r-a")})
     assert "10.0.0.1:8443" in summary.message
     assert summary.message == wording
     assert network_comes_first(summary.next_step)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.AWAITING_APPROVAL, reason="NothingRecovered"))
-    assert network_comes_first(told(of, pods={"r-a": pod("r-a")}).next_step)
+    assert network_comes_first(summary_of(of, pods={"r-a": pod("r-a")}).next_step)
 
 
 def test_network_checks_precede_stopping_an_unresponsive_recovered_network() -> None:
     winner = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
     running = attempt(phase=AttemptPhase.AWAITING_MEMBERS, winner=chosen_node("r-a"), leaderless_since=at(0))
-    summary = told(status(winner, attempt=running), pods={"r-a": pod("r-a")})
+    summary = summary_of(status(winner, attempt=running), pods={"r-a": pod("r-a")})
     assert summary.reason == "NoPrimary"
     assert network_comes_first(summary.next_step)
     assert "delete pod" in summary.next_step
     heard = {"r-a": answers("r-a", key=NEW, configs=[config("r-a")])}
-    answering = told(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=heard).next_step
+    answering = summary_of(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=heard).next_step
     assert not network_comes_first(answering)
     assert "delete pod r-a" in answering
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
-    summary = told(status(winner, attempt=running), pods={"r-a": pod("r-a")}, operator=cut_off)
+    summary = summary_of(status(winner, attempt=running), pods={"r-a": pod("r-a")}, operator=cut_off)
     assert summary.reason == "OperatorIsolated"
-    assert first_that_ends(summary.next_step) == len(summary.next_step)
+    assert first_destructive_index(summary.next_step) == len(summary.next_step)
 
 
 def test_advice_for_a_stuck_loser_inspects_the_pod_before_tainting_a_ready_host(wording) -> None:
@@ -332,7 +336,7 @@ def test_advice_for_a_stuck_loser_inspects_the_pod_before_tainting_a_ready_host(
     running = attempt(phase=AttemptPhase.JOINING, winner=chosen_node("r-a"), network=configuration("r-a"))
     said = quorum("r-a", key=NEW, status="Recovering")
     both = {name: pod(name) for name in ("r-a", "r-b")}
-    summary = told(status(winner, left, attempt=running), answers=said, pods=both)
+    summary = summary_of(status(winner, left, attempt=running), answers=said, pods=both)
     assert summary.reason == "LosersRemain"
     assert summary.next_step.index("kubectl -n default describe pod r-b") < summary.next_step.index("kubectl taint")
     assert summary.next_step == wording
@@ -342,7 +346,7 @@ def test_advice_for_a_stuck_loser_inspects_the_pod_before_tainting_a_ready_host(
 
 
 def test_start_decision_is_applied_with_a_warning_that_nodes_still_run(wording) -> None:
-    of = silent_service()
+    of = unresponsive_service()
     observed = observation(of, after=60, pods=pods(), claims={v.name: claim(v.name) for v in of.volumes})
     token = decide(observed).status.recovery_token
     spec = CCFRecoveryDecisionSpec(network="bank", token=token or "", action=Action.START)
@@ -355,7 +359,7 @@ def test_start_decision_is_applied_with_a_warning_that_nodes_still_run(wording) 
 
 
 def test_network_checks_are_complete_commands_on_their_own_lines() -> None:
-    ctx: Draft = context(silent_service(), operator=OperatorView("op-1", "ops", "m9"))
+    ctx: Draft = context(unresponsive_service(), operator=OperatorView("op-1", "ops", "m9"))
     said = optional(*check_operator_network(ctx, ctx.status.nodes)).next_step
     for command in (
         "kubectl get networkpolicy -n default",
@@ -384,7 +388,7 @@ def test_isolated_operator_advises_network_checks_before_an_abort(wording) -> No
     node = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1, silence=silence(), node_id=None)
     of = status(node, attempt=attempt(candidate("a"), phase=AttemptPhase.AWAITING_APPROVAL, reason="NothingRecovered"))
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
-    summary = told(of, pods={"r-a": pod("r-a")}, operator=cut_off)
+    summary = summary_of(of, pods={"r-a": pod("r-a")}, operator=cut_off)
     assert summary.next_step.index("kubectl get networkpolicy") < summary.next_step.index('"Abort"')
     required = summary.required
     assert (required.kind, required.decision, required.command) == (ActionKind.FIX_NETWORK, None, None)

@@ -35,7 +35,7 @@ _networks = itertools.count(os.getpid() % 200 * 250 + 1)
 async def until(condition: Callable[[], Awaitable[bool]], within: float = 60.0) -> None:
     """Poll until `condition` is true. Raises TimeoutError."""
     async with asyncio.timeout(within):
-        while not await condition():  # noqa: ASYNC110 - what it waits for happens in nodes
+        while not await condition():  # noqa: ASYNC110 - the nodes provide no event to wait on
             await asyncio.sleep(0.02)
 
 

@@ -115,7 +115,7 @@ async def test_a_second_fork_is_refused_after_the_share_went_to_the_first(agents
     assert await service_status(second) == "Recovering"
 
 
-async def test_a_second_fork_is_refused_until_the_one_with_the_vote_is_down(agents, old):
+async def test_second_fork_is_refused_until_the_fork_that_got_the_votes_is_down(agents, old):
     await agents.start(old)
     await kill(old)
     first = await agents.offer_recovery("first", old.ledger)

@@ -1,4 +1,4 @@
-"""What `stage` fetches from nodes that run, before it asks for a sender (CCF facts §1.1, §14.3)."""
+"""Tests the files that `stage` fetches from running nodes before it requests a sender (CCF facts §1.1, §14.3)."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ from unit.stage.volumes import names, plan, plan_json, silent
 
 @pytest.fixture(autouse=True)
 def _nodes_may_be_slow(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Longer than any test may take: whoever waits for a silent node fails."""
+    """Set timeouts that exceed the test's time limit, so that waiting for an unresponsive node fails the test."""
     monkeypatch.setattr(node_files, "BRIEF", node_files.Patience(connection=3600, answer=3600, better=0.1))
 
 
 @pytest.fixture
 def mute() -> Iterator[str]:
-    """The address of one that accepts connections and says nothing."""
+    """The address of a server that accepts connections and never responds."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         yield f"127.0.0.1:{listening.getsockname()[1]}"
 
@@ -55,7 +55,7 @@ DEAD = "127.0.0.1:1"
 
 @dataclass
 class Service:
-    """A node that serves files, its newest snapshot, and what a sender beside it was asked for."""
+    """A node that serves files, its newest snapshot, and the requests that its sender received."""
 
     node: RunningNode
     seqno: int
@@ -68,7 +68,7 @@ class Service:
         return self.node.node.address("primary")
 
     def volume(self, name: str) -> Path:
-        """One with its ledger, and no snapshot."""
+        """Create a volume with the node's ledger and no snapshot."""
         shutil.copytree(self.node.ledger, self.root / name / "gen-0" / "ledger")
         (self.root / name / "gen-0" / "manifest.json").write_text(json.dumps(plan_json(0, "Start")))
         return self.root / name
@@ -92,17 +92,20 @@ class Service:
         return (await asyncio.to_thread(stage, volume, joiner, silent, None, self.send)).snapshot
 
     async def started(self, name: str) -> Path:
-        """A new volume whose node has started from the snapshot, and has not been trusted."""
+        """Create a volume whose node has started from the snapshot but is not trusted yet."""
         assert await self.staged(self.root / name, self.joiner(0)) == self.seqno
         return self.root / name
 
     def trust(self, volume: Path) -> None:
-        """Its node writes what follows the snapshot."""
+        """Add the entries after the snapshot to the volume, as its node does when it is trusted."""
         for path in (self.root / "source" / "gen-0" / "ledger").glob(f"ledger_{self.seqno + 1}*"):
             shutil.copy(path, volume / "gen-0" / "ledger")
 
     async def backfilled(self, volume: Path, *sources: str) -> list[int]:
-        """After which entries a sender was asked to go on; the volume has the very files of the ledger afterwards."""
+        """Backfill the volume, and assert that its files are identical to the source's.
+
+        Return the seqno after which each request to the sender starts.
+        """
         self.asked.clear()
         joiner = self.joiner(0, chunkSources=list(sources or [self.address]))
         await asyncio.to_thread(backfill, volume, volume, joiner, silent, Reading(), self.send)
@@ -113,7 +116,7 @@ class Service:
 
 
 async def serving(sandbox: Sandbox, *features: str) -> Service:
-    """With the snapshot of its opening and one more; it makes no other by itself."""
+    """Open a service that has the snapshot of its opening and one more. It takes no further snapshots automatically."""
     host = sandbox.new_host()
     network = interfaces(host, "SnapshotRead", *features)
     known = network["rpc_interfaces"]
@@ -134,7 +137,7 @@ def damage(path: Path) -> None:
 
 
 @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
-async def test_joiners_fetch_a_snapshot_whoever_else_is_dead_or_silent(
+async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
     sandbox: Sandbox, version: str, mute: str
 ) -> None:
     sandbox.build = Build.of(version)
@@ -151,7 +154,7 @@ async def test_joiners_fetch_a_snapshot_whoever_else_is_dead_or_silent(
 
 
 @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
-async def test_asking_for_a_size_does_not_make_the_node_read_the_file(
+async def test_size_query_does_not_make_the_node_read_the_whole_file(
     sandbox: Sandbox, version: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sandbox.build = Build.of(version)
@@ -173,7 +176,7 @@ async def test_asking_for_a_size_does_not_make_the_node_read_the_file(
     assert loaded in ([1], [2])
 
 
-async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(sandbox: Sandbox) -> None:
+async def test_used_volume_accepts_only_a_recent_snapshot_that_its_ledger_proves(sandbox: Sandbox) -> None:
     service = await serving(sandbox)
     before, _ = snapshots_of(service.node)[-2]
     damage(service.snapshot)
@@ -185,7 +188,7 @@ async def test_a_used_volume_takes_only_what_its_ledger_proves_and_is_recent(san
         assert service.asked.pop().part is Part.ALL
 
 
-async def test_a_recent_snapshot_gives_way_to_one_that_spares_more_bytes_than_it_has(sandbox: Sandbox) -> None:
+async def test_newer_snapshot_is_fetched_only_if_it_saves_more_bytes_than_its_size(sandbox: Sandbox) -> None:
     service = await serving(sandbox)
 
     async def staged_beside_own(name: str) -> int | None:
@@ -205,7 +208,7 @@ def _after(service: Service) -> list[LedgerFile]:
     return [file for file in read_lineage([service.node.ledger]).committed if file.first > service.seqno]
 
 
-async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(sandbox: Sandbox) -> None:
+async def test_new_volume_falls_back_to_a_sender_if_it_cannot_use_a_fetched_snapshot(sandbox: Sandbox) -> None:
     service = await serving(sandbox)
     cases = {
         "nobody answers": service.joiner(0, snapshotSources=[DEAD]),
@@ -220,7 +223,7 @@ async def test_a_new_volume_asks_a_sender_where_a_fetched_snapshot_will_not_do(s
         assert [request.part for request in service.asked[:1]] == [Part.SNAPSHOT], why
 
 
-async def test_a_backfill_fetches_the_chunks_and_needs_no_sender_once_the_evidence_is_to_be_had(
+async def test_backfill_needs_no_sender_if_the_chunks_and_snapshot_evidence_are_available(
     sandbox: Sandbox,
 ) -> None:
     sandbox.build = Build.of(LATEST)
@@ -233,7 +236,7 @@ async def test_a_backfill_fetches_the_chunks_and_needs_no_sender_once_the_eviden
     assert await service.backfilled(late) == [], "the file with the evidence is closed"
 
 
-async def test_a_sender_goes_on_where_nodes_serve_no_more_and_replaces_what_is_damaged(
+async def test_backfill_resumes_and_uses_a_sender_for_unavailable_or_damaged_chunks(
     sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sandbox.build = Build.of(LATEST)
@@ -262,7 +265,7 @@ async def test_a_sender_goes_on_where_nodes_serve_no_more_and_replaces_what_is_d
     assert await service.backfilled(volumes["lacking"]) == [first.last]
 
 
-async def test_only_what_the_own_ledger_proves_is_taken_from_a_peer_that_the_service_has_not_endorsed(
+async def test_files_from_an_unendorsed_peer_are_accepted_only_if_the_local_ledger_proves_them(
     sandbox: Sandbox,
 ) -> None:
     sandbox.build = Build.of(LATEST)

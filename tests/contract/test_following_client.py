@@ -1,4 +1,4 @@
-"""The example of a client that follows the service's identity (docs/examples), through a recovery and file swaps."""
+"""Tests the example client in docs/examples, which follows the service identity across recoveries and file updates."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ following = _example()
 
 @dataclass
 class Mount:
-    """A ConfigMap as the kubelet shows it: every file a link through `..data`, which is replaced in one step."""
+    """A ConfigMap as the kubelet mounts it. Each file links through `..data`, which is replaced atomically."""
 
     directory: Path
     _numbers: Any = field(default_factory=itertools.count)
@@ -63,7 +63,7 @@ class Mount:
 
 @dataclass
 class Followed:
-    """A service on one node, its identity as mounted, and a client that follows it."""
+    """A one-node service, its mounted identity, and a client that follows that identity."""
 
     sandbox: Sandbox
     mount: Mount
@@ -72,7 +72,7 @@ class Followed:
     client: Any
 
     async def recover(self) -> RunningNode:
-        """The node is lost; its service comes back at the same address under another certificate."""
+        """Kill the node, and recover its service at the same address with a new certificate."""
         self.node.node.kill()
         recovered = await self.sandbox.recover("r0", self.certificate, ledger=self.node.ledger, host=self.node.host)
         await self.sandbox.serving(recovered)
@@ -106,7 +106,7 @@ async def followed(sandbox: Sandbox, tmp_path: Path, monkeypatch: pytest.MonkeyP
     await client.aclose()
 
 
-async def test_it_goes_on_with_the_recovered_service_when_the_file_changes(followed: Followed) -> None:
+async def test_client_connects_to_the_recovered_service_after_the_bundle_changes(followed: Followed) -> None:
     assert (await followed.network())["recovery_count"] == 0
     recovered = await followed.recover()
     asked = asyncio.create_task(followed.network())
@@ -118,14 +118,14 @@ async def test_it_goes_on_with_the_recovered_service_when_the_file_changes(follo
     assert (network["recovery_count"], network["service_certificate"]) == (1, new)
 
 
-async def test_it_gives_up_on_a_stranger_at_last(followed: Followed) -> None:
+async def test_client_fails_after_its_timeout_if_the_service_stays_untrusted(followed: Followed) -> None:
     await followed.recover()
     followed.client.patience = 0.1
     with pytest.raises(httpx.ConnectError, match="CERTIFICATE_VERIFY_FAILED"):
         await followed.network()
 
 
-async def test_what_is_under_way_ends_well_while_the_file_changes(followed: Followed) -> None:
+async def test_requests_in_progress_succeed_while_the_bundle_changes(followed: Followed) -> None:
     other = ServiceStatus(certificate=followed.certificate, previous_certificate=followed.certificate)
     asked = []
     for number in range(20):
@@ -137,7 +137,7 @@ async def test_what_is_under_way_ends_well_while_the_file_changes(followed: Foll
     assert followed.client._before == [], "connections of earlier files are closed once they are idle"
 
 
-async def test_a_node_that_is_gone_is_no_stranger(followed: Followed) -> None:
+async def test_client_does_not_wait_for_a_new_bundle_when_the_node_is_down(followed: Followed) -> None:
     followed.node.node.kill()
     with pytest.raises(httpx.ConnectError):
         await asyncio.wait_for(followed.network(), 5)

@@ -27,7 +27,7 @@ FULL = OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         ("7.0.24", True, "Failed to write entry to ledger"),
     ],
 )
-async def test_a_failed_ledger_write_ends_the_extracted_message(
+async def test_extracted_failure_message_ends_with_the_ledger_write_error(
     sandbox: Sandbox, capsys: pytest.CaptureFixture[str], version: str, on_stderr: bool, reason: str
 ) -> None:
     sandbox.build = Build.of(version)
@@ -49,7 +49,7 @@ async def test_a_failed_ledger_write_ends_the_extracted_message(
     assert suggests_full_disk(message)
 
 
-def test_a_short_file_that_does_not_fit_aborts_from_7_0_5_on() -> None:
+def test_small_file_write_on_a_full_disk_aborts_the_node_since_7_0_5() -> None:
     with files.dumping(Path("node.pid"), "1", Build.of("7.0.4")):
         raise FULL
     with pytest.raises(NodeExit) as ended, files.dumping(Path("node.pid"), "1", Build.of("7.0.5")):

@@ -1,4 +1,4 @@
-"""What is read of members, proposals and ballots, on a node that really has them."""
+"""Tests reading members, proposals and ballots from a running node."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ async def said_by(node: RunningNode) -> GovernanceState:
     return said
 
 
-async def test_members_proposals_and_ballots_as_they_come_and_go(sandbox: Sandbox) -> None:
+async def test_governance_state_follows_changes_to_members_proposals_and_ballots(sandbox: Sandbox) -> None:
     node = await sandbox.start()
     await sandbox.serving(node)
     before = await said_by(node)
@@ -77,7 +77,7 @@ RECORDED = [
         ("/gov/members/proposals", parsing.parse_proposals),
     ],
 )
-def test_what_real_nodes_answered_parses(path: str, parse: Any) -> None:
+def test_recorded_governance_responses_of_real_nodes_are_parsed(path: str, parse: Any) -> None:
     bodies = [one["answer"]["body"] for one in RECORDED if one["path"].partition("?")[0] == path]
     assert bodies
     assert all(parse(body) for body in bodies)

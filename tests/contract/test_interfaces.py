@@ -32,14 +32,14 @@ async def pair(sandbox: Sandbox, **more: Any) -> list[RunningNode]:
     return [first, second]
 
 
-async def test_a_backup_with_redirections_names_the_primary(sandbox: Sandbox) -> None:
+async def test_backup_with_redirections_redirects_writes_to_the_primary(sandbox: Sandbox) -> None:
     first, backup = await pair(sandbox, **TO_PRIMARY)
     answer = await backup.ask(PROPOSAL, interface="primary", method="POST", content=b"")
     assert answer.status_code == 307
     assert answer.headers["location"] == f"https://{first.node.address('primary')}{PROPOSAL}"
 
 
-async def test_a_backup_with_redirections_and_no_primary(sandbox: Sandbox) -> None:
+async def test_backup_with_redirections_returns_503_without_a_primary(sandbox: Sandbox) -> None:
     first, backup = await pair(sandbox, **TO_PRIMARY)
     first.node.kill()
 
@@ -103,7 +103,9 @@ async def test_an_unsecured_interface_needs_no_tls(sandbox: Sandbox) -> None:
         ("GET", "/node/receipt?transaction_id=2.99", 404, "TransactionPendingOrUnknown"),
     ],
 )
-async def test_refusals(sandbox: Sandbox, method: str, path: str, status: int, code: str) -> None:
+async def test_invalid_request_gets_the_expected_status_and_error_code(
+    sandbox: Sandbox, method: str, path: str, status: int, code: str
+) -> None:
     node = await sandbox.start()
     await sandbox.serving(node)
     answer = await node.ask(path.replace("{own}", node.node.node_id), method=method)

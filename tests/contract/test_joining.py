@@ -1,4 +1,4 @@
-"""Joining: who is taken in, who waits, who ends (CCF facts §7.1)."""
+"""Tests when a joiner is trusted, stays pending or aborts (CCF facts §7.1)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ async def _pending(joiner: RunningNode, service: RunningNode) -> bool:
     return joiner.node.node_id in [one["node_id"] for one in rows]
 
 
-async def test_a_joiner_of_an_opening_service_is_trusted_at_once(sandbox: Sandbox) -> None:
+async def test_joiner_of_an_opening_service_is_trusted_immediately(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first)
@@ -47,7 +47,7 @@ async def test_a_joiner_of_an_open_service_waits_for_the_members(sandbox: Sandbo
     assert len((await first.get("/node/consensus"))["details"]["configs"][0]["nodes"]) == 2
 
 
-async def test_a_joiner_of_an_address_that_is_taken_aborts(sandbox: Sandbox) -> None:
+async def test_joiner_aborts_if_its_address_is_already_registered(sandbox: Sandbox) -> None:
     first = await _opened(sandbox)
     ghost = await sandbox.join("ghost", first)
     await until(lambda: _pending(ghost, first))
@@ -58,7 +58,7 @@ async def test_a_joiner_of_an_address_that_is_taken_aborts(sandbox: Sandbox) -> 
     assert "NodeAlreadyExists" in ended.reason
 
 
-async def test_a_pending_node_whose_row_is_removed_may_be_followed_on_its_address(sandbox: Sandbox) -> None:
+async def test_address_of_a_removed_pending_node_can_be_reused(sandbox: Sandbox) -> None:
     first = await _opened(sandbox)
     ghost = await sandbox.join("ghost", first)
     await until(lambda: _pending(ghost, first))
@@ -75,7 +75,7 @@ async def test_a_joiner_with_another_services_certificate_aborts(sandbox: Sandbo
     assert (await joiner.node.wait()).code == ABORT
 
 
-async def test_a_joiner_that_asks_a_node_endorsed_interface_aborts(sandbox: Sandbox) -> None:
+async def test_joiner_aborts_if_its_target_is_a_node_endorsed_interface(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first, interface="operator")
@@ -90,7 +90,7 @@ async def test_a_joiner_waits_for_a_target_that_does_not_serve_yet(sandbox: Sand
     await sandbox.serving(joiner)
 
 
-async def test_a_backup_sends_the_joiner_on_to_the_primary(sandbox: Sandbox) -> None:
+async def test_node_can_join_through_a_backup(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     await sandbox.serving(first)
     backup = await sandbox.join("n1", first)
@@ -100,7 +100,7 @@ async def test_a_backup_sends_the_joiner_on_to_the_primary(sandbox: Sandbox) -> 
     assert len((await first.get("/node/consensus"))["details"]["acks"]) == 2
 
 
-async def test_other_code_is_refused(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_joiner_with_unauthorized_host_data_aborts(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
     from simulator import quote
 
     first = await sandbox.start()

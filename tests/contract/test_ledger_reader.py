@@ -1,4 +1,4 @@
-"""Ledgers of each kind of signature, as the offline reader of CCF 7 verifies them, and as the survey does."""
+"""Compares the ledger survey with CCF 7's offline reader, for each kind of signature."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def verified(reader: Path, ledger: Path) -> tuple[bool, str]:
-    """Whether the reader finds the ledger whole, and the last entry up to which it is proven."""
+    """Return whether CCF's reader finds the ledger intact, and the last TxID that it verifies."""
     command = [str(reader), "-I", "-m", "ccf.read_ledger", "--quiet", "--uncommitted", "--recovery", str(ledger)]
     read = subprocess.run(command, capture_output=True, text=True)
     until = re.search(r"^Verified FULL - .* until (\S+)$", read.stdout, re.MULTILINE)
@@ -44,13 +44,15 @@ def surveyed(ledger: Path) -> tuple[bool, str]:
 @pytest.mark.parametrize(
     "name", ["damaged/intact", "damaged/committed-chunk-bits-flipped", "divergent/n0", "divergent/n1", "lagging/n0"]
 )
-def test_ledgers_of_real_nodes(reader: Path, name: str) -> None:
+def test_survey_agrees_with_the_ccf_reader_on_real_ledgers(reader: Path, name: str) -> None:
     ledger = FIXTURES / "ledgers" / name / "ledger"
     assert surveyed(ledger) == verified(reader, ledger)
 
 
 @pytest.mark.parametrize("mode", SignMode)
-def test_each_kind_of_signature_and_a_recovery(reader: Path, tmp_path: Path, mode: SignMode) -> None:
+def test_both_readers_verify_each_sign_mode_before_and_after_a_recovery(
+    reader: Path, tmp_path: Path, mode: SignMode
+) -> None:
     first = WrittenService(tmp_path / "ledger", sign_mode=mode)
     first.create()
     first.sign()
@@ -73,7 +75,7 @@ def test_each_kind_of_signature_and_a_recovery(reader: Path, tmp_path: Path, mod
     assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (True, "4.16")
 
 
-def test_a_signature_of_another_service_alone(reader: Path, tmp_path: Path) -> None:
+def test_both_readers_reject_a_cose_only_signature_from_another_service(reader: Path, tmp_path: Path) -> None:
     service = WrittenService(tmp_path / "ledger", sign_mode=SignMode.COSE_ONLY)
     service.create()
     service.sign()
@@ -85,17 +87,19 @@ def test_a_signature_of_another_service_alone(reader: Path, tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("forgery", [None, *FORGERIES])
-def test_signatures_without_certificates(reader: Path, tmp_path: Path, forgery: str | None) -> None:
+def test_survey_agrees_with_the_ccf_reader_on_signatures_without_certificates(
+    reader: Path, tmp_path: Path, forgery: str | None
+) -> None:
     write_old_ledger(tmp_path / "ledger", forgery)
     assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger")
 
 
 @needs_eol_ledger
-def test_a_ledger_that_began_on_an_early_release(reader: Path) -> None:
+def test_survey_agrees_with_the_ccf_reader_on_a_ledger_from_an_early_release(reader: Path) -> None:
     assert surveyed(EOL_LEDGER) == verified(reader, EOL_LEDGER)
 
 
-def test_what_comes_back_from_a_backup_is_what_was_signed(reader: Path, tmp_path: Path) -> None:
+def test_ccf_reader_verifies_a_ledger_restored_from_a_backup(reader: Path, tmp_path: Path) -> None:
     with_snapshots(tmp_path / "volume")
     copy(tmp_path / "volume", store := store_in(tmp_path / "store"), order("first"))
     (restored := tmp_path / "restored").mkdir()

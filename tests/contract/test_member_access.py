@@ -360,7 +360,7 @@ async def test_a_removed_node_is_listed_as_retired(sandbox):
     assert (view.nodes.keys(), view.retired_nodes) == ({node.node.node_id}, {removed.node.node_id})
 
 
-async def test_what_a_recovered_service_shows_at_each_stage(sandbox, tmp_path):
+async def test_recovered_service_passes_the_member_checks_at_each_stage(sandbox, tmp_path):
     alice, bob = members = [sandbox.members[0], generate_member("member1")]
     sandbox = replace(sandbox, members=members, threshold=2)  # shares `nodes`, so the fixture still stops them
     [old] = await open_service(sandbox)

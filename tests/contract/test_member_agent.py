@@ -1,4 +1,4 @@
-"""The member agent's edges, against simulated nodes. The decisions have their own unit tests."""
+"""Tests the member agent's I/O against simulated nodes. Its decisions have their own unit tests."""
 
 from __future__ import annotations
 
@@ -243,7 +243,7 @@ async def test_the_audit_log_does_not_grow_while_the_service_is_healthy(sandbox)
     assert agent.audit() == entries
 
 
-async def test_the_self_test_finds_what_would_fail_in_a_recovery(sandbox):
+async def test_self_test_reports_membership_and_key_problems(sandbox):
     node = await open_service(sandbox, 1)
     voter = generate_operator_member("voter")
     await sandbox.propose(node, gov_api.set_member(voter.certificate_pem))
@@ -402,7 +402,7 @@ async def test_the_waiting_time_does_not_pass_while_the_agent_is_suspended(sandb
     assert running.report.document()["verdict"] == "WaitingForOldService"
 
 
-async def test_a_node_that_is_behind_the_record_does_not_confirm_it(sandbox):
+async def test_lagging_node_does_not_confirm_the_witnessed_transaction(sandbox):
     _, agent, _ = await witnessing(sandbox)
     directory = StateDirectory(agent.state_dir)
     stored = directory.load_existing()
@@ -423,7 +423,9 @@ async def test_a_node_that_is_behind_the_record_does_not_confirm_it(sandbox):
         ("post", "NodeAlreadyRecovering", []),
     ],
 )
-async def test_a_lasting_failure_during_a_recovery_is_an_alert(sandbox, monkeypatch, method, code, problems):
+async def test_persistent_failure_during_a_recovery_is_reported_unless_it_is_harmless(
+    sandbox, monkeypatch, method, code, problems
+):
     old, _, running = await witnessing(sandbox)
     new = await recover_in_place(sandbox, old)
     failures = []
@@ -457,7 +459,7 @@ async def test_a_rotated_audit_log_gets_the_current_decision(sandbox, is_recreat
     assert [entry["verdict"] for entry in agent.audit("Decision")] == ["Witnessing"]
 
 
-async def test_the_self_test_warns_of_an_other_url_that_misses_the_service(sandbox, capsys):
+async def test_self_test_warns_if_an_entry_of_other_urls_does_not_reach_the_service(sandbox, capsys):
     node = await open_service(sandbox, 1)
     server = await asyncio.start_server(lambda _reader, writer: writer.close(), "127.0.0.1", 0)
     async with server, forwarder(lambda: node.node.address("primary")) as correct:

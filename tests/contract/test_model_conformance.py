@@ -1,4 +1,4 @@
-"""The model on which all random histories rest does what simulated nodes do: the same events, the same answers."""
+"""Checks that the CCF model of the random histories responds like simulated nodes after the same events."""
 
 from __future__ import annotations
 
@@ -48,12 +48,14 @@ async def _do(one: Consortium, step: tuple[str, ...]) -> None:
 
 
 @pytest.mark.parametrize("script", SCRIPTS.values(), ids=SCRIPTS)
-async def test_the_same_events_come_to_the_same_answers(script: tuple[tuple[str, ...], ...], tmp_path: Path) -> None:
+async def test_model_and_simulator_respond_alike_after_the_same_events(
+    script: tuple[tuple[str, ...], ...], tmp_path: Path
+) -> None:
     await _compare(script, Sandbox(tmp_path, election_timeout=0.6))
 
 
 @pytest.mark.parametrize("version", [FIRST, LATEST])
-async def test_a_waiting_joiner_answers_as_its_release_does(version, tmp_path):
+async def test_model_matches_the_simulator_for_a_pending_joiner_in_each_release(version, tmp_path):
     script = (("start", "a"), ("open",), ("join", "b", "a"), ("trust", "b"))
     await _compare(script, Sandbox(tmp_path, election_timeout=0.6, build=Build.of(version)))
 
@@ -64,7 +66,8 @@ async def _compare(script: tuple[tuple[str, ...], ...], sandbox: Sandbox) -> Non
     simulated = Simulated(sandbox)
     try:
         for scripted in script:
-            # On a busy machine simulated nodes hold elections that the model does not: both lose the same node.
+            # On a busy host, simulated nodes hold extra elections. Use their leader's name, so that the model loses the
+            # same node.
             step = tuple([await simulated.name_of_leader() if word == "leader" else word for word in scripted])
             await _do(model, step)
             await _do(simulated, step)

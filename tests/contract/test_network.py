@@ -1,4 +1,4 @@
-"""Three nodes: elections, replication, commit, loss of few and of many, partitions (CCF facts §9)."""
+"""Tests elections, replication, commits, node failures and partitions with three nodes (CCF facts §9)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ CHUNK: Action = gov_api.trigger_ledger_chunk()
 
 
 async def three(sandbox: Sandbox) -> list[RunningNode]:
-    """An open service of three nodes, the primary first."""
+    """Open a service, and return its three nodes with the primary first."""
     first = await sandbox.start("n0")
     await sandbox.serving(first)
     nodes = [first, await sandbox.join("n1", first), await sandbox.join("n2", first)]
@@ -62,7 +62,7 @@ async def _some_leader(nodes: list[RunningNode]) -> RunningNode:
     return found[0]
 
 
-async def test_what_commits_on_the_primary_commits_on_all(sandbox: Sandbox) -> None:
+async def test_transaction_committed_on_the_primary_commits_on_all_nodes(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     passed = await sandbox.propose(nodes[0], CHUNK)
     for one in nodes:
@@ -105,7 +105,7 @@ async def test_a_write_on_a_backup_is_answered_by_the_primary(sandbox: Sandbox) 
     assert (await _consensus(nodes[2]))["leadership_state"] == "Follower"
 
 
-async def test_a_killed_minority_changes_nothing(sandbox: Sandbox) -> None:
+async def test_primary_keeps_committing_after_a_minority_is_killed(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     view = (await _consensus(nodes[0]))["current_view"]
     nodes[2].node.kill()
@@ -114,7 +114,7 @@ async def test_a_killed_minority_changes_nothing(sandbox: Sandbox) -> None:
     assert (after["leadership_state"], after["current_view"]) == ("Leader", view)
 
 
-async def test_a_killed_primary_is_followed_by_another(sandbox: Sandbox) -> None:
+async def test_new_primary_is_elected_after_the_primary_is_killed(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     before = await _commit(nodes[1])
     nodes[0].node.kill()
@@ -124,7 +124,7 @@ async def test_a_killed_primary_is_followed_by_another(sandbox: Sandbox) -> None
     assert (await _commit(leader))[0] > before[0]
 
 
-async def test_a_new_primary_signs_without_being_asked(sandbox: Sandbox) -> None:
+async def test_new_primary_commits_in_its_view_without_a_client_write(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     nodes[0].node.kill()
     leader = await _some_leader(nodes[1:])
@@ -136,8 +136,8 @@ async def test_a_new_primary_signs_without_being_asked(sandbox: Sandbox) -> None
 
 
 async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
-    """Leader until one election timeout has passed, then candidate with a growing view; commit frozen; ready stays."""
-    sandbox.election_timeout = 3.0  # as long as a busy machine may take from the kill to the proposal
+    """The survivor leads for one election timeout, then is a candidate with a growing view. It still reports ready."""
+    sandbox.election_timeout = 3.0  # allows a busy host enough time between the kill and the proposal
     nodes = await three(sandbox)
     survivor = nodes[0]
     killed = time.monotonic()
@@ -145,7 +145,7 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
         one.node.kill()
     assert await _leads(survivor)
     async with await sandbox.client(survivor) as client:
-        lost = await client.propose(sandbox.members[0], [CHUNK])  # taken, for nobody has noticed yet
+        lost = await client.propose(sandbox.members[0], [CHUNK])  # accepted, as the loss is not detected yet
     assert lost.transaction_id is not None
 
     async def candidate() -> bool:
@@ -173,7 +173,7 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
 
 
 async def test_an_isolated_primary_steps_down_and_its_branch_is_lost(sandbox: Sandbox) -> None:
-    """It goes on appending and signing for one election timeout; the others commit in a later view, and win."""
+    """It appends and signs for one election timeout. The other nodes commit in a later view, so their branch wins."""
     nodes = await three(sandbox)
     isolated, others = nodes[0], nodes[1:]
     for one in others:
@@ -202,7 +202,7 @@ async def test_an_isolated_primary_steps_down_and_its_branch_is_lost(sandbox: Sa
     await until(one_history)
 
 
-async def test_a_connection_ends_with_the_view_it_began_in(sandbox: Sandbox) -> None:
+async def test_open_connection_loses_session_consistency_when_the_view_changes(sandbox: Sandbox) -> None:
     import httpx
 
     from contract.sandbox import UNVERIFIED
@@ -218,7 +218,7 @@ async def test_a_connection_ends_with_the_view_it_began_in(sandbox: Sandbox) -> 
         assert (await client.get(url)).status_code == 200  # on a new connection
 
 
-async def test_a_removed_backup_falls_silent_and_its_row_can_go(sandbox: Sandbox) -> None:
+async def test_row_of_a_removed_backup_can_be_deleted(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     gone = nodes[2].node.node_id
     await sandbox.propose(nodes[0], gov_api.remove_node(gone))
@@ -238,7 +238,7 @@ async def _unknown(node: RunningNode, node_id: str) -> bool:
     return await node.status(f"/node/network/nodes/{node_id}") == 404
 
 
-async def test_a_removed_primary_is_upgradable(sandbox: Sandbox) -> None:
+async def test_removed_primary_retires_and_another_node_is_elected(sandbox: Sandbox) -> None:
     nodes = await three(sandbox)
     await sandbox.propose(nodes[0], gov_api.remove_node(nodes[0].node.node_id))
     await _some_leader(nodes[1:])

@@ -1,4 +1,4 @@
-"""The process and its end: command line, exit codes, signals (CCF facts §3, §10)."""
+"""Tests the node process: its command line, exit codes and signals (CCF facts §3, §10)."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class Ended:
 
 
 class Processes:
-    """Starts node processes and sees to their end."""
+    """Starts node processes, and stops them after the test."""
 
     def __init__(self, sandbox: Sandbox) -> None:
         self.sandbox = sandbox
@@ -106,7 +106,7 @@ def start_configuration(sandbox: Sandbox, host: str, **more: Any) -> dict[str, A
 
 
 async def answers(host: str, path: str = "/node/state") -> httpx.Response:
-    """From a process's Node-endorsed interface, once it answers."""
+    """Wait until a process's Node-endorsed interface responds, and return the response."""
     found: list[httpx.Response] = []
 
     async def answered() -> bool:
@@ -124,7 +124,7 @@ async def answers(host: str, path: str = "/node/state") -> httpx.Response:
 SIGABRT = -signal.SIGABRT  # 134 in a container
 
 
-async def test_check_accepts_a_good_file_and_leaves_nothing(processes: Processes) -> None:
+async def test_check_accepts_a_valid_config_and_writes_no_pid_file(processes: Processes) -> None:
     config = processes.write(start_configuration(processes.sandbox, "127.0.0.1"))
     assert (await processes.end("--config", str(config), "--check")).code == 0
     assert not (processes.sandbox.root / "n0" / "node.pid").exists()
@@ -141,7 +141,7 @@ async def test_check_accepts_a_good_file_and_leaves_nothing(processes: Processes
     ],
     ids=lambda wrong: next(iter(wrong)),
 )
-async def test_a_file_that_does_not_fit_the_schema_aborts(processes: Processes, wrong: dict[str, Any]) -> None:
+async def test_config_that_violates_the_schema_aborts_the_node(processes: Processes, wrong: dict[str, Any]) -> None:
     good = start_configuration(processes.sandbox, "127.0.0.1")
     config = processes.write({**good, **wrong})
     ended = await processes.end("--config", str(config), "--check")
@@ -164,13 +164,13 @@ async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
     assert (await processes.ended(process)).code == 0
 
 
-async def test_a_pid_file_that_exists_ends_the_node_at_once(processes: Processes) -> None:
+async def test_node_exits_if_its_pid_file_already_exists(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     (processes.sandbox.root / "n0" / "node.pid").write_text("1")
     assert (await processes.end("--config", str(processes.write(config)))).code == 103
 
 
-async def test_start_refuses_a_ledger_that_is_there(processes: Processes) -> None:
+async def test_start_refuses_a_non_empty_ledger_directory(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     (processes.sandbox.root / "n0" / "ledger" / "lost+found").mkdir(parents=True)
     assert (await processes.end("--config", str(processes.write(config)))).code == 105
@@ -218,7 +218,7 @@ async def test_a_port_in_use_aborts(processes: Processes) -> None:
 
 
 @pytest.mark.parametrize("name", ["SIGTERM", "SIGHUP"])
-async def test_a_stop_signal_ends_the_node_cleanly_and_soon(processes: Processes, name: str) -> None:
+async def test_stop_signal_makes_the_node_exit_with_code_0(processes: Processes, name: str) -> None:
     host = processes.sandbox.new_host()
     process = await processes.run("--config", str(processes.write(start_configuration(processes.sandbox, host))))
     await answers(host)
@@ -227,14 +227,14 @@ async def test_a_stop_signal_ends_the_node_cleanly_and_soon(processes: Processes
 
 
 def _catches(pid: int, which: signal.Signals) -> bool:
-    """Whether a process has a handler of its own for a signal."""
+    """Return whether a process has installed a handler for a signal."""
     status = Path(f"/proc/{pid}/status").read_text()
     [caught] = [line.split()[1] for line in status.splitlines() if line.startswith("SigCgt:")]
     return bool(int(caught, 16) >> (which - 1) & 1)
 
 
-async def test_a_stop_signal_ends_a_node_that_has_not_begun(processes: Processes) -> None:
-    """It must have a handler for it: without one, process 1 of a container does not hear of it."""
+async def test_sigterm_stops_a_node_that_still_waits_for_its_config(processes: Processes) -> None:
+    """The node needs a handler, because PID 1 in a container does not receive the signal without one."""
     process = await processes.run("--config", str(processes.sandbox.root / "never.json"), "--config-timeout", "10m")
 
     async def hears() -> bool:
@@ -245,7 +245,7 @@ async def test_a_stop_signal_ends_a_node_that_has_not_begun(processes: Processes
     assert (await processes.ended(process)).code == 0
 
 
-async def test_the_first_sigterm_may_be_a_notice(processes: Processes) -> None:
+async def test_ignore_first_sigterm_turns_the_first_sigterm_into_a_stop_notice(processes: Processes) -> None:
     host = processes.sandbox.new_host()
     config = start_configuration(processes.sandbox, host, ignore_first_sigterm=True)
     process = await processes.run("--config", str(processes.write(config)))
@@ -261,7 +261,7 @@ async def test_the_first_sigterm_may_be_a_notice(processes: Processes) -> None:
     assert (await processes.ended(process)).code == -signal.SIGTERM
 
 
-async def test_a_fault_crashes_at_its_phase(processes: Processes) -> None:
+async def test_injected_fault_crashes_the_node_at_the_chosen_phase(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     ended = await processes.end("--config", str(processes.write(config)), CCF_SIM_CRASH_AT="created")
     assert ended.code == -signal.SIGKILL
@@ -272,7 +272,7 @@ async def test_an_unknown_argument_is_refused(processes: Processes) -> None:
 
 
 class ProcessNetwork:
-    """Three processes on loopback addresses: a service in Opening, which takes writes."""
+    """Three processes on loopback addresses. Their service is Opening, and accepts writes."""
 
     def __init__(self, processes: Processes) -> None:
         self._processes = processes
@@ -296,7 +296,7 @@ class ProcessNetwork:
         return (await answers(self.hosts[number], path)).json()
 
     async def write(self, number: int) -> str:
-        """A member's message; its transaction id."""
+        """Send a member's message, and return its TxID."""
         member = self._sandbox.members[0]
         message = gov_api.state_digest_update(member, created_at=int(time.time()))
         async with httpx.AsyncClient(verify=False, trust_env=False) as client:
@@ -323,9 +323,9 @@ class ProcessNetwork:
         await until(ready)
 
 
-async def test_three_processes_commit_without_a_minority_and_not_without_a_majority(processes: Processes) -> None:
+async def test_three_processes_commit_after_one_is_killed_but_not_after_two(processes: Processes) -> None:
     processes.play(DEV5)  # with pre-votes, the view of an isolated node does not grow
-    processes.sandbox.election_timeout = 3.0  # no process is held up for as long as that
+    processes.sandbox.election_timeout = 3.0  # longer than any process is delayed
     network = ProcessNetwork(processes)
     await network.up()
     txid = await network.write(1)

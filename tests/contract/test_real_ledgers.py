@@ -1,4 +1,4 @@
-"""`Recover` on ledgers that real nodes wrote ends as `facts.json` says real nodes ended on them."""
+"""Checks that `Recover` on real ledgers has the outcome that `facts.json` records for real nodes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _ledger(name: str) -> Path | None:
 
 
 @pytest.mark.parametrize("name", READABLE)
-async def test_recovers_what_a_real_node_recovered(sandbox: Sandbox, name: str) -> None:
+async def test_simulator_recovers_a_ledger_to_the_same_state_as_a_real_node(sandbox: Sandbox, name: str) -> None:
     facts: dict[str, Any] = READABLE[name]
     node = await sandbox.recover("r0", _previous(name), ledger=_ledger(name))
 
@@ -53,7 +53,7 @@ async def test_recovers_what_a_real_node_recovered(sandbox: Sandbox, name: str) 
 
 
 @pytest.mark.parametrize("name", UNREADABLE)
-async def test_aborts_where_a_real_node_aborted(sandbox: Sandbox, name: str) -> None:
+async def test_simulator_aborts_on_the_same_ledgers_as_a_real_node(sandbox: Sandbox, name: str) -> None:
     try:
         node = await sandbox.recover("r0", _previous(name), ledger=_ledger(name))
         ended = await node.node.wait()
@@ -63,8 +63,8 @@ async def test_aborts_where_a_real_node_aborted(sandbox: Sandbox, name: str) -> 
     assert ended.code == ABORT
 
 
-async def test_a_corrupt_chunk_shows_in_the_name_of_the_new_one(sandbox: Sandbox) -> None:
-    """CCF facts §4.6: the host's ledger is not cut, so the new chunk is not named after the create transaction."""
+async def test_corrupt_chunk_changes_the_name_of_the_recovery_chunk(sandbox: Sandbox) -> None:
+    """The host's ledger is not truncated, so the chunk is not named after the create transaction (CCF facts §4.6)."""
     name = "damaged/committed-chunk-bits-flipped"
     node = await sandbox.recover("r0", _previous(name), ledger=_ledger(name))
     await sandbox.serving(node)
@@ -74,7 +74,7 @@ async def test_a_corrupt_chunk_shows_in_the_name_of_the_new_one(sandbox: Sandbox
     assert f"ledger_{create}.recovery" not in names
 
 
-async def test_a_sound_ledger_goes_on_in_a_chunk_named_after_the_create_transaction(sandbox: Sandbox) -> None:
+async def test_intact_ledger_continues_in_a_chunk_named_after_the_create_transaction(sandbox: Sandbox) -> None:
     node = await sandbox.recover("r0", _previous("damaged/intact"), ledger=_ledger("damaged/intact"))
     await sandbox.serving(node)
     assert "ledger_184.recovery" in [one.name for one in node.ledger.iterdir()]

@@ -1,4 +1,4 @@
-"""The simulator answers as real CCF nodes were recorded to answer: same status, headers, keys, types, enum values."""
+"""Compares the simulator's responses with recordings of real nodes: status, headers, keys, types and enum values."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ from contract.scenario import Scenario
 RECORDED = {version: load(version) for version in FILES}
 Simulated = Mapping[Question, Answer]
 
-# A joiner that began from a snapshot answers from it before it has replicated anything; simulated services make none.
+# A joiner that started from a snapshot responds from it before it has replicated anything. The simulated scenario does
+# not use snapshots.
 UNCOVERED = {
     ("four nodes trusted", "joiner"),
     ("node removal just accepted", "retired"),
@@ -24,7 +25,7 @@ UNCOVERED = {
 
 @pytest.fixture(scope="module")
 def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simulated]:
-    """The answers of simulated nodes of a version; they live through the scenario when first asked for."""
+    """A function that returns the simulator's responses for a version. It runs the scenario on first use."""
 
     @cache
     def answers(version: str) -> Simulated:
@@ -44,11 +45,15 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simul
         if (question.moment, question.node) not in UNCOVERED
     ],
 )
-def test_answers_as_recorded(version: str, question: Question, simulated: Callable[[str], Simulated]) -> None:
+def test_simulated_response_has_the_shape_of_the_recorded_response(
+    version: str, question: Question, simulated: Callable[[str], Simulated]
+) -> None:
     assert simulated(version)[question].shape() == RECORDED[version][question].shape()
 
 
 @pytest.mark.parametrize("version", RECORDED)
-def test_what_is_not_covered_is_known(version: str, simulated: Callable[[str], Simulated]) -> None:
+def test_scenario_covers_all_recordings_except_the_listed_ones(
+    version: str, simulated: Callable[[str], Simulated]
+) -> None:
     answers = simulated(version)
     assert {(one.moment, one.node) for one in RECORDED[version] if one not in answers} == UNCOVERED

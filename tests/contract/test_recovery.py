@@ -1,4 +1,4 @@
-"""Disaster recovery from end to end, and the ways it can end (CCF facts §8)."""
+"""Tests disaster recovery from end to end, and its possible outcomes (CCF facts §8)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ APP = FIXTURES / "app"
 
 
 async def lost_service(sandbox: Sandbox) -> tuple[RunningNode, str]:
-    """The remains of an open one-node service with a journal entry, and its certificate."""
+    """Open a one-node service, write a journal entry and kill the node. Return the node and the service certificate."""
     node = await sandbox.start("n0")
     await sandbox.activate(node)
     await sandbox.open(node)
@@ -67,7 +67,7 @@ async def opened(nodes: Sequence[RunningNode]) -> None:
 
 
 async def recovering(sandbox: Sandbox, old: RunningNode, previous: str, joiners: int) -> list[RunningNode]:
-    """A recovered service with its joiners, waiting for shares; the winner first."""
+    """Recover a service until it waits for shares. Return the winner, followed by its joiners."""
     winner = await sandbox.recover("r0", previous, ledger=old.ledger)
     await sandbox.serving(winner)
     nodes = [winner]
@@ -87,7 +87,7 @@ async def status(node: RunningNode) -> str:
     return str((await node.get("/node/network"))["service_status"])
 
 
-async def test_what_was_written_before_the_loss_is_read_after_it(sandbox: Sandbox) -> None:
+async def test_data_written_before_the_failure_is_readable_after_recovery(sandbox: Sandbox) -> None:
     old, previous = await lost_service(sandbox)
     nodes = await recovering(sandbox, old, previous, joiners=2)
     await sandbox.submit_shares(nodes[0])
@@ -104,7 +104,7 @@ async def test_what_was_written_before_the_loss_is_read_after_it(sandbox: Sandbo
     await until(renamed)
 
 
-async def test_receipts_and_statuses_reach_back_over_two_recoveries(sandbox: Sandbox) -> None:
+async def test_receipts_and_transaction_statuses_survive_two_recoveries(sandbox: Sandbox) -> None:
     old, previous = await lost_service(sandbox)
     ancestors = [old.ledger]
     history = ["2.2"]
@@ -126,7 +126,7 @@ async def test_receipts_and_statuses_reach_back_over_two_recoveries(sandbox: San
 
 
 def tail(sandbox: Sandbox, ancestors: Sequence[Path]) -> Path:
-    """A directory with what the newest ancestor holds beyond its committed chunks, as `stage` copies it."""
+    """Copy the newest ancestor's uncommitted chunks to a new directory, as `stage` does, and return the directory."""
     directory = sandbox.root / f"tail-{len(ancestors)}"
     directory.mkdir()
     for path in ancestors[-1].iterdir():
@@ -135,7 +135,7 @@ def tail(sandbox: Sandbox, ancestors: Sequence[Path]) -> Path:
     return directory
 
 
-async def test_the_old_values_are_shown_while_the_public_ledger_is_read(sandbox: Sandbox) -> None:
+async def test_node_reports_the_old_service_while_it_reads_the_public_ledger(sandbox: Sandbox) -> None:
     """CCF facts §0.4: never read the service's status without the node's state."""
     old, previous = await lost_service(sandbox)
     slow = Faults(replay_delay=0.5)
@@ -153,7 +153,7 @@ async def test_the_old_values_are_shown_while_the_public_ledger_is_read(sandbox:
     assert await node.status("/node/ready/gov") == 503
 
 
-async def test_private_recovery_shows_its_progress_and_takes_no_writes(sandbox: Sandbox) -> None:
+async def test_private_recovery_reports_progress_and_rejects_writes(sandbox: Sandbox) -> None:
     old, previous = await lost_service(sandbox)
     node = await sandbox.recover("r0", previous, ledger=old.ledger, faults=Faults(private_delay=1.0))
     await sandbox.serving(node)
@@ -202,8 +202,8 @@ async def test_a_joiner_after_the_members_accepted_is_pending(sandbox: Sandbox) 
     assert await late.state() == "Pending"
 
 
-async def test_the_winner_killed_at_once_after_the_last_share(sandbox: Sandbox) -> None:
-    """CCF facts §8.8: the joiners elect, and the same share again opens the service."""
+async def test_resubmitted_share_opens_the_service_if_the_winner_dies_after_the_last_share(sandbox: Sandbox) -> None:
+    """The joiners elect a new primary, which accepts the same share (CCF facts §8.8)."""
     old, previous = await lost_service(sandbox)
     winner, *joiners = await recovering(sandbox, old, previous, joiners=2)
     with winner.without_signatures():
@@ -218,8 +218,8 @@ async def test_the_winner_killed_at_once_after_the_last_share(sandbox: Sandbox) 
 
 
 async def after_an_unsigned_opening(sandbox: Sandbox) -> tuple[RunningNode, list[RunningNode]]:
-    """Whoever is elected when the winner is killed before its opening is signed, and both joiners."""
-    sandbox.election_timeout = 3.0  # nobody else may lead before that, on a busy machine either
+    """Kill the winner before it signs the opening. Return the new primary and both joiners."""
+    sandbox.election_timeout = 3.0  # prevents an earlier election, even on a busy host
     old, previous = await lost_service(sandbox)
     winner, *joiners = await recovering(sandbox, old, previous, joiners=2)
 
@@ -239,8 +239,8 @@ async def after_an_unsigned_opening(sandbox: Sandbox) -> tuple[RunningNode, list
     return await elected(joiners), joiners
 
 
-async def test_an_opening_that_is_rolled_back_leaves_a_dead_end(sandbox: Sandbox) -> None:
-    """CCF facts §8.8: both joiners are PartOfNetwork, the service waits for shares for good."""
+async def test_service_cannot_open_after_its_opening_is_rolled_back(sandbox: Sandbox) -> None:
+    """Both joiners are PartOfNetwork, and the service waits for shares permanently (CCF facts §8.8)."""
     leader, joiners = await after_an_unsigned_opening(sandbox)
     assert [await status(one) for one in joiners] == ["WaitingForRecoveryShares"] * 2
     assert [await one.state() for one in joiners] == ["PartOfNetwork"] * 2
@@ -250,15 +250,15 @@ async def test_an_opening_that_is_rolled_back_leaves_a_dead_end(sandbox: Sandbox
     assert "Failed to initiate private recovery" in str(refused.value)
 
 
-async def test_from_7_0_18_on_the_next_primary_opens_again(sandbox: Sandbox) -> None:
+async def test_new_primary_repeats_a_rolled_back_opening_since_7_0_18(sandbox: Sandbox) -> None:
     sandbox.build = Build.of("7.0.18")
     _, joiners = await after_an_unsigned_opening(sandbox)
     await opened(joiners)
     assert await read(joiners[0], "before") == "the loss"
 
 
-async def test_a_corrupt_committed_chunk_ends_in_private_recovery(sandbox: Sandbox) -> None:
-    """CCF facts §4.6: it looks successful until the private ledger is read, then the node aborts."""
+async def test_corrupt_committed_chunk_aborts_the_node_during_private_recovery(sandbox: Sandbox) -> None:
+    """The recovery appears to succeed until the node reads the private ledger (CCF facts §4.6)."""
     sandbox.signature_delay = 0.05
     old, previous = await lost_service(sandbox)
     chunk = max(old.ledger.glob("*.committed"), key=lambda path: path.stat().st_mtime)

@@ -124,7 +124,7 @@ async def _run(release: Path, kubectl: Stub, statuses: dict[str, Any], commands:
     return result
 
 
-async def test_a_member_reads_every_status_votes_and_submits_a_share(release: Path, tmp_path: Path) -> None:
+async def test_released_plugin_reads_every_status_votes_and_submits_a_share(release: Path, tmp_path: Path) -> None:
     sandbox, kubectl = Sandbox(tmp_path, members=[generate_member("alice"), generate_member("bob")]), stub(tmp_path)
     try:
         node, previous = await _recovered_node(sandbox)

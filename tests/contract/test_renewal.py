@@ -1,4 +1,4 @@
-"""Certificates are renewed and ledger secrets replaced by the members (CCF facts §6.4, §7.4)."""
+"""Tests how members renew certificates and replace ledger secrets (CCF facts §6.4, §7.4)."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ async def test_renewed_node_certificates_are_shown_on_every_interface(sandbox: S
     assert _days(answer["self_signed_certificate"]) == 100
 
 
-async def test_the_longest_validity_is_the_configured_one(sandbox: Sandbox) -> None:
+async def test_renewal_beyond_the_maximum_validity_is_refused(sandbox: Sandbox) -> None:
     nodes = await _two(sandbox)
     now = gov_api.certificate_time(time.time())
     async with await sandbox.client(nodes[0]) as client:
@@ -77,7 +77,7 @@ async def test_the_longest_validity_is_the_configured_one(sandbox: Sandbox) -> N
     assert refused.value.status == 500
 
 
-async def test_after_a_rekey_nodes_go_on_join_and_recover(sandbox: Sandbox) -> None:
+async def test_commits_joins_and_recovery_work_after_a_ledger_rekey(sandbox: Sandbox) -> None:
     nodes = await _two(sandbox)
     await sandbox.propose(nodes[0], gov_api.trigger_ledger_rekey())
     await sandbox.propose(nodes[0], gov_api.trigger_ledger_chunk())

@@ -1,4 +1,4 @@
-"""What the operator's member hears from a service that cannot take its message now."""
+"""Tests the operator member against a service that temporarily cannot accept its message."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ async def read(*_: str) -> dict[str, Any]:
 
 
 async def right() -> None:
-    """Nothing has changed since."""
+    """Confirm that the message is still current."""
 
 
 async def signed(signing: OperatorMember, node: RunningNode) -> str:
-    """What became of an acknowledgement; or why it was not signed."""
+    """Sign an acknowledgement. Return the result, or the reason that it was not signed."""
     recipient = Recipient(node.host, node.node.node_id, await node.service_certificate())
     message = AcknowledgeState(node.name, OPERATOR.member_id, "token")
     try:
@@ -44,7 +44,7 @@ def where_operators_ask(host: str) -> dict[str, Any]:
     }
 
 
-async def test_a_service_without_a_primary_has_refused_nothing(tmp_path: Path) -> None:
+async def test_missing_primary_is_not_recorded_as_a_refusal(tmp_path: Path) -> None:
     sandbox = Sandbox(tmp_path, members=[OPERATOR], threshold=0)
     hosts = [sandbox.new_host(), sandbox.new_host()]
     signing = OperatorMember(read)

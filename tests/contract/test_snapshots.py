@@ -1,4 +1,4 @@
-"""Snapshots: who makes them, who may start from which, and what is missing then (CCF facts §5, §14)."""
+"""Tests when nodes take snapshots, which ones they can start from, and what they then lack (CCF facts §5, §14)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.extended
 
 
 def _history(sandbox: Sandbox, node: RunningNode, seqno: int) -> Path:
-    """The committed chunks up to a seqno, in a directory of their own."""
+    """Copy the committed chunks up to `seqno` to a new directory, and return the directory."""
     chunks = sandbox.root / f"history-{seqno}"
     chunks.mkdir()
     for path in node.ledger.glob("*.committed"):
@@ -35,14 +35,14 @@ async def _receipt(node: RunningNode, txid: str) -> int:
     return await node.status(f"/node/receipt?transaction_id={txid}")
 
 
-async def test_the_ledger_proves_a_snapshot_and_its_receipt_holds(sandbox: Sandbox) -> None:
+async def test_ledger_proves_every_complete_snapshot(sandbox: Sandbox) -> None:
     node = await open_service(sandbox, transactions=60)
     await newest_snapshot(node)
     found = survey([node.ledger])
     assert all(is_proven(one, found) for one in complete_snapshots([node.directory / "snapshots"]))
 
 
-async def test_a_primary_makes_one_at_the_opening_and_one_each_so_many_transactions(sandbox: Sandbox) -> None:
+async def test_primary_takes_a_snapshot_at_the_opening_and_after_each_tx_count(sandbox: Sandbox) -> None:
     node = await open_service(sandbox)
     first, _ = await newest_snapshot(node)
     await write(sandbox, node, 60)
@@ -51,7 +51,7 @@ async def test_a_primary_makes_one_at_the_opening_and_one_each_so_many_transacti
     assert any(chunk.name.endswith(f"-{second}.committed") for chunk in node.ledger.iterdir())
 
 
-async def test_with_its_own_chunks_a_joiner_writes_only_what_follows_and_knows_all(sandbox: Sandbox) -> None:
+async def test_joiner_with_snapshot_and_history_writes_only_later_entries_and_serves_receipts(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     seqno, snapshot = await newest_snapshot(service, after=50)
     give_snapshots(sandbox, "n1", snapshot)
@@ -67,7 +67,7 @@ async def test_with_its_own_chunks_a_joiner_writes_only_what_follows_and_knows_a
     assert [await _receipt(joiner, txid) for txid in ("2.1", f"2.{seqno}", newest)] == [200, 200, 200]
 
 
-async def test_without_history_it_answers_for_no_transaction_until_the_chunks_are_there(sandbox: Sandbox) -> None:
+async def test_joiner_without_history_serves_no_receipt_until_the_chunks_arrive(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     seqno, snapshot = await newest_snapshot(service, after=50)
     give_snapshots(sandbox, "n1", snapshot)
@@ -83,7 +83,7 @@ async def test_without_history_it_answers_for_no_transaction_until_the_chunks_ar
     assert await _receipt(joiner, newest) == 200
 
 
-async def test_who_started_from_one_refuses_who_starts_before_it(sandbox: Sandbox) -> None:
+async def test_node_started_from_a_snapshot_refuses_a_joiner_with_an_older_startup_seqno(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     seqno, snapshot = await newest_snapshot(service, after=50)
     certificate = await service.service_certificate()
@@ -98,7 +98,7 @@ async def test_who_started_from_one_refuses_who_starts_before_it(sandbox: Sandbo
     assert "StartupSeqnoIsOld" in ended.reason
 
 
-async def test_a_recovery_comes_to_the_same_with_and_without(sandbox: Sandbox) -> None:
+async def test_recovery_reaches_the_same_txid_with_and_without_a_snapshot(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     _, snapshot = await newest_snapshot(service, after=50)
     certificate = await service.service_certificate()
@@ -119,7 +119,7 @@ async def test_a_recovery_comes_to_the_same_with_and_without(sandbox: Sandbox) -
     assert await _receipt(recovered[0], "2.1") == 200
 
 
-async def test_one_beyond_the_end_of_the_ledger_freezes_the_commit(sandbox: Sandbox) -> None:
+async def test_joiner_with_a_snapshot_beyond_the_end_of_the_ledger_stops_commits(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     _, snapshot = await newest_snapshot(service, after=50)
     certificate = await service.service_certificate()
@@ -148,7 +148,7 @@ async def _signed_again(node: RunningNode, since: int) -> bool:
 
 
 @pytest.mark.parametrize("damage", ["a bit", "the end"])
-async def test_a_damaged_one_ends_the_node(sandbox: Sandbox, damage: str) -> None:
+async def test_joiner_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str) -> None:
     service = await open_service(sandbox)
     _, snapshot = await newest_snapshot(service)
     data = bytearray(snapshot.read_bytes())
@@ -168,7 +168,7 @@ async def _join_until_the_end(sandbox: Sandbox, name: str, service: RunningNode)
     raise await joiner.node.wait()
 
 
-async def test_one_of_an_earlier_service_ends_a_recovery(sandbox: Sandbox) -> None:
+async def test_recovery_exits_on_a_snapshot_that_the_previous_identity_does_not_endorse(sandbox: Sandbox) -> None:
     first = await open_service(sandbox)
     _, snapshot = await newest_snapshot(first)
     other = await sandbox.start("other")
@@ -181,8 +181,8 @@ async def test_one_of_an_earlier_service_ends_a_recovery(sandbox: Sandbox) -> No
     assert "does not endorse" in ended.reason
 
 
-async def test_of_two_read_only_directories_with_the_same_seqnos_the_first_is_recovered(sandbox: Sandbox) -> None:
-    """With the older one first that is a branch that was not chosen, without a word (CCF facts §14.4)."""
+async def test_recovery_uses_the_first_of_two_overlapping_read_only_directories(sandbox: Sandbox) -> None:
+    """If the older directory is first, CCF recovers an abandoned branch without a warning (CCF facts §14.4)."""
     old = await open_service(sandbox)
     chosen_up_to, _ = await newest_snapshot(old)
     await write(sandbox, old, 60)
@@ -214,7 +214,7 @@ async def test_of_two_read_only_directories_with_the_same_seqnos_the_first_is_re
     assert await recovered("oldest-first", older, newer) == (f"4.{lost_up_to + 1}", 1)
 
 
-async def test_a_snapshot_is_fetched_where_that_is_allowed_and_the_ledger_proves_it(sandbox: Sandbox) -> None:
+async def test_snapshot_is_fetched_only_if_the_interface_allows_it_and_the_ledger_proves_it(sandbox: Sandbox) -> None:
     host, to = sandbox.new_host(), sandbox.root / "fetched"
     to.mkdir()
     interfaces = {
@@ -258,7 +258,7 @@ async def test_a_snapshot_is_fetched_where_that_is_allowed_and_the_ledger_proves
 
 
 @pytest.mark.parametrize(("attempts", "status"), [(1, 500), (10**9, 200)])
-async def test_inferred_from_7_0_4_on_history_that_comes_late_proves_nothing_of_early_services(
+async def test_inferred_since_7_0_4_old_receipts_fail_if_history_arrives_after_the_last_retry(
     sandbox: Sandbox, attempts: int, status: int
 ) -> None:
     build = Build.of("7.0.22")

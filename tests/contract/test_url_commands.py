@@ -207,7 +207,7 @@ async def test_members_trust_only_the_nodes_that_they_name(members):
     assert (await rows())[joiner] == "Trusted"
 
 
-async def test_the_page(members, monkeypatch):
+async def test_documented_commands_recover_a_service_without_cluster_access(members, monkeypatch):
     page = Reading("operate/member-tasks.md", __file__)
 
     async def follow(block, who):

@@ -1,6 +1,6 @@
-"""What nodes of one version of CCF do and those of another do not (`simulator/versions.py` has the sources).
+"""Tests the differences between CCF versions. `simulator/versions.py` lists the sources.
 
-What was neither measured nor seen in the source of that very version has `inferred` in its name.
+A test has `inferred` in its name if the behaviour was neither measured nor found in the source of that exact version.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.extended
 
 
 async def service_with_snapshots(sandbox: Sandbox, *features: str, **more: Any) -> RunningNode:
-    """Open, with 60 transactions on top of its opening and a snapshot among them."""
+    """Open a service, commit 60 more transactions, and wait for a snapshot among them."""
     host = sandbox.new_host()
     node = await open_service(sandbox, 60, host=host, network=interfaces(host, *features), **more)
     await newest_snapshot(node, after=50)
@@ -59,7 +59,7 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize("version", [LTS, DEV5, FIRST, LATEST])
-async def test_what_it_serves(sandbox: Sandbox, version: str) -> None:
+async def test_endpoints_range_responses_and_file_modes_match_the_version(sandbox: Sandbox, version: str) -> None:
     sandbox.build = Build.of(version)
     features = ("SnapshotRead",) if version == DEV5 else ("SnapshotRead", "LedgerChunkRead", "SnapshotCreate")
     node = await service_with_snapshots(sandbox, *features)
@@ -89,14 +89,16 @@ async def test_what_it_serves(sandbox: Sandbox, version: str) -> None:
 
 
 @pytest.mark.parametrize(("version", "length"), [("7.0.0-dev9", 10), ("7.0.0-dev10", 11)])
-async def test_inferred_from_when_on_a_range_includes_its_end(sandbox: Sandbox, version: str, length: int) -> None:
+async def test_inferred_byte_range_includes_its_end_since_7_0_0_dev10(
+    sandbox: Sandbox, version: str, length: int
+) -> None:
     sandbox.build = Build.of(version)
     node = await service_with_snapshots(sandbox, "SnapshotRead")
     path = f"/node/snapshot/{snapshots_of(node)[-1][1].name}"
     assert len((await node.ask(path, interface="primary", headers={"range": "bytes=10-20"})).content) == length
 
 
-async def test_inferred_a_chunk_is_looked_for_at_the_next_node_and_at_the_primary(sandbox: Sandbox) -> None:
+async def test_inferred_missing_chunk_redirects_to_the_next_node_or_the_primary(sandbox: Sandbox) -> None:
     sandbox.build = Build.of(LATEST)
     service = await service_with_snapshots(sandbox, "SnapshotRead", "LedgerChunkRead")
     host = sandbox.new_host()
@@ -138,7 +140,7 @@ class TestJoining:
             (LATEST, False, [], "from the start"),
         ],
     )
-    async def test_an_empty_node_joins(
+    async def test_empty_joiner_uses_a_snapshot_depending_on_its_version_and_settings(
         self, sandbox: Sandbox, version: str, fetches: bool, features: list[str], outcome: str
     ) -> None:
         sandbox.build = Build.of(version)
@@ -148,7 +150,7 @@ class TestJoining:
         await until(lambda: is_pending(service, joiner))
         assert (joiner.node.startup_seqno > 50) == (outcome == "from a snapshot")
 
-    async def test_inferred_an_empty_node_that_would_fetch_waits_for_a_snapshot_to_be_had(
+    async def test_inferred_empty_joiner_with_fetch_enabled_waits_if_no_snapshot_is_served(
         self, sandbox: Sandbox, caplog: pytest.LogCaptureFixture
     ) -> None:
         caplog.set_level(logging.INFO)
@@ -163,7 +165,7 @@ class TestJoining:
         assert joiner.node.state == "Pending"
         assert not await is_pending(service, joiner)
 
-    async def test_older_nodes_are_not_told_to_fetch(self, sandbox: Sandbox) -> None:
+    async def test_joiners_of_older_versions_do_not_have_to_fetch_a_snapshot(self, sandbox: Sandbox) -> None:
         service = await service_with_snapshots(sandbox, build=Build.of(LATEST))
         older = [Build.of(version) for version in (LTS, DEV5, FIRST)]
         await sandbox.propose(service, *(gov_api.add_virtual_host_data(quote.host_data(one)) for one in older))
@@ -172,7 +174,7 @@ class TestJoining:
             await until(lambda joiner=joiner: is_pending(service, joiner))  # type: ignore[misc]
             assert joiner.node.startup_seqno == 0
 
-    async def test_a_node_of_7_0_takes_over_from_6_0_with_its_snapshot(self, sandbox: Sandbox) -> None:
+    async def test_ccf_7_0_node_joins_a_6_0_service_from_its_snapshot(self, sandbox: Sandbox) -> None:
         service = await service_with_snapshots(sandbox, build=Build.of(LTS))
         newest = Build.of(LATEST)
         await sandbox.propose(service, gov_api.add_virtual_host_data(quote.host_data(newest)))
@@ -184,7 +186,7 @@ class TestJoining:
         assert joiner.node.startup_seqno == seqno
 
     @pytest.mark.parametrize("version", [FIRST, pytest.param(LATEST, id="the abort is inferred")])
-    async def test_from_7_0_8_on_the_target_must_be_certified_for_its_name(
+    async def test_join_target_certificate_must_match_its_address_since_7_0_8(
         self, sandbox: Sandbox, version: str
     ) -> None:
         sandbox.build = Build.of(version)
@@ -198,7 +200,7 @@ class TestJoining:
             assert (await joiner.node.wait()).code == ABORT
 
     @pytest.mark.parametrize("version", [FIRST, LATEST])
-    async def test_from_7_0_16_on_silent_pending_nodes_are_forgotten(self, sandbox: Sandbox, version: str) -> None:
+    async def test_unresponsive_pending_nodes_expire_since_7_0_16(self, sandbox: Sandbox, version: str) -> None:
         sandbox.build = Build.of(version)
         more: dict[str, Any] = {"pending_node_timeout": "1s"} if version == LATEST else {}
         service = await open_service(sandbox, **more)
@@ -247,7 +249,7 @@ class TestJoining:
         assert await joiner.state() == "PartOfNetwork"
 
 
-async def test_the_stop_notice_of_a_primary_hands_over(sandbox: Sandbox) -> None:
+async def test_stop_notice_makes_the_primary_hand_over_in_dev7_but_not_in_dev5(sandbox: Sandbox) -> None:
     for version in (DEV5, DEV7):
         sandbox.build = Build.of(version)
         first = await sandbox.start(f"{version}-0")
@@ -267,7 +269,7 @@ async def test_the_stop_notice_of_a_primary_hands_over(sandbox: Sandbox) -> None
             assert not await leads()
 
 
-async def test_backups_fetch_each_snapshot_if_they_are_told_to(sandbox: Sandbox) -> None:
+async def test_backup_fetches_new_snapshots_when_backup_fetch_is_enabled(sandbox: Sandbox) -> None:
     sandbox.build = Build.of(LATEST)
     service = await service_with_snapshots(sandbox, "SnapshotRead")
     fetch = {"enabled": True, "target_rpc_interface": "primary", "retry_interval": "100ms", "max_attempts": 50}
@@ -281,7 +283,7 @@ async def test_backups_fetch_each_snapshot_if_they_are_told_to(sandbox: Sandbox)
     assert fetched.read_bytes() == made.read_bytes()
 
 
-async def test_snapshots_are_made_in_time(sandbox: Sandbox) -> None:
+async def test_time_interval_triggers_a_snapshot(sandbox: Sandbox) -> None:
     sandbox.build = Build.of(LATEST)
     node = await sandbox.start(snapshots={"time_interval": "1s"})
     await sandbox.activate(node)
@@ -295,8 +297,8 @@ async def test_snapshots_are_made_in_time(sandbox: Sandbox) -> None:
     await until(another)
 
 
-async def test_which_damaged_snapshots_are_passed_over(sandbox: Sandbox) -> None:
-    """For the one before the newest."""
+async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(sandbox: Sandbox) -> None:
+    """A node that skips the newest snapshot uses the previous one."""
     service = await service_with_snapshots(sandbox)
     directories = {damage: sandbox.root / damage for damage in ("unproven", "broken")}
     newest = snapshots_of(service)[-1][1]
@@ -320,7 +322,7 @@ async def test_which_damaged_snapshots_are_passed_over(sandbox: Sandbox) -> None
 
 class TestGovernance:
     @pytest.mark.parametrize(("version", "status"), [(FIRST, 200), (LATEST, 404)])
-    async def test_members_become_active_with_or_without_a_digest_at_first(
+    async def test_member_activates_with_or_without_an_initial_state_digest(
         self, sandbox: Sandbox, version: str, status: int
     ) -> None:
         sandbox.build = Build.of(version)
@@ -331,7 +333,7 @@ class TestGovernance:
         await sandbox.activate(node)
         assert await node.status(digest) == 200
 
-    async def test_too_large_a_proposal_is_refused_and_the_node_goes_on(self, sandbox: Sandbox) -> None:
+    async def test_oversized_proposal_is_refused_and_the_node_keeps_committing(self, sandbox: Sandbox) -> None:
         sandbox.build = Build.of(LATEST)
         node = await open_service(sandbox, ledger={"max_transaction_size": "20KB"})
         large = {"name": "set_member_data", "args": {"member_id": "x", "member_data": "x" * 30_000}}
@@ -340,7 +342,7 @@ class TestGovernance:
         assert not refused.value.may_have_been_applied
         await write(sandbox, node, 1)
 
-    async def test_the_operators_member_takes_back_pressure_for_no_refusal(self, sandbox: Sandbox) -> None:
+    async def test_operator_member_does_not_record_back_pressure_as_a_refusal(self, sandbox: Sandbox) -> None:
         sandbox.build, host, member = Build.of(LATEST), sandbox.new_host(), sandbox.members[0]
         network = interfaces(host)
         network["rpc_interfaces"]["operator"]["bind_address"] = f"{host}:{names.OPERATOR_PORT}"
@@ -367,7 +369,9 @@ class TestGovernance:
 
 class TestRecovery:
     @pytest.mark.parametrize(("version", "statuses"), [(FIRST, ["Retired", "Trusted"]), (LATEST, ["Trusted"])])
-    async def test_the_nodes_before(self, sandbox: Sandbox, version: str, statuses: list[str]) -> None:
+    async def test_recovery_retires_or_deletes_the_old_nodes_depending_on_the_version(
+        self, sandbox: Sandbox, version: str, statuses: list[str]
+    ) -> None:
         sandbox.build = Build.of(version)
         old = await sandbox.start()
         await sandbox.serving(old)
@@ -378,7 +382,9 @@ class TestRecovery:
         rows = (await recovered.get("/node/network/nodes"))["nodes"]
         assert sorted(row["status"] for row in rows) == statuses
 
-    async def test_a_snapshot_of_the_service_before_the_last_inferred_for_6_0(self, sandbox: Sandbox) -> None:
+    async def test_only_latest_version_recovers_from_an_earlier_services_snapshot_inferred_for_6_0(
+        self, sandbox: Sandbox
+    ) -> None:
         first = await service_with_snapshots(sandbox)
         seqno, snapshot = snapshots_of(first)[-1]
         certificate = await first.service_certificate()
@@ -404,7 +410,9 @@ class TestRecovery:
                 third.node.kill()
         assert started == {LTS: 1, DEV5: 1, FIRST: 0, LATEST: seqno}
 
-    async def test_a_snapshot_beyond_the_end_of_the_ledger(self, sandbox: Sandbox) -> None:
+    async def test_snapshot_beyond_the_end_of_the_ledger_sets_the_next_chunk_name_except_in_dev5(
+        self, sandbox: Sandbox
+    ) -> None:
         service = await service_with_snapshots(sandbox)
         seqno, snapshot = snapshots_of(service)[-1]
         certificate = await service.service_certificate()
@@ -426,9 +434,9 @@ class TestRecovery:
 
 
 class TestSignMode:
-    """Applications that sign the ledger with COSE alone."""
+    """Applications that sign the ledger only with COSE."""
 
-    async def test_a_service_lives_and_is_recovered(self, sandbox: Sandbox) -> None:
+    async def test_cose_only_service_can_be_joined_and_recovered(self, sandbox: Sandbox) -> None:
         sandbox.build = Build.of(LATEST, LedgerSignMode.COSE_ONLY)
         service = await service_with_snapshots(sandbox, "SnapshotRead")
         tables = {name for name, *_ in service.node.store.rows()}
@@ -446,7 +454,7 @@ class TestSignMode:
         await until(lambda: _answers(recovered, "/node/ready/app", 204))
 
     @pytest.mark.parametrize("mode", [LedgerSignMode.COSE_ONLY, LedgerSignMode.COSE_ALLOW_DUAL_JOIN])
-    async def test_who_signs_with_both_may_join_during_an_upgrade_alone(
+    async def test_dual_signing_node_joins_a_cose_service_only_if_dual_join_is_allowed(
         self, sandbox: Sandbox, mode: LedgerSignMode
     ) -> None:
         dual = Build.of(LATEST)

@@ -1,4 +1,4 @@
-"""Recovering a network from its volumes alone, with the real operator and nodes that really run."""
+"""Tests recovering a network from only its volumes, with the real operator and running nodes."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes
 
 
 @pytest.mark.quick
-async def test_a_network_that_lost_its_status_while_it_runs_goes_on_by_itself(world: World) -> None:
+async def test_running_network_continues_automatically_after_its_status_is_lost(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await world.write()
@@ -62,4 +62,4 @@ async def _wipe_status(world: World) -> None:
         return [one["metadata"]["resourceVersion"] for one in watch.versions]
 
     await world.watch.until("that it is wiped", lambda s: wiped in versions(s))
-    del world.watch.versions[: versions(world.watch).index(wiped) + 1]  # what was before is forgotten
+    del world.watch.versions[: versions(world.watch).index(wiped) + 1]  # discard the earlier versions

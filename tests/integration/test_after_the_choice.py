@@ -1,4 +1,4 @@
-"""The winner dies, in ways that `e2e/scenarios/test_after_the_choice.py` does not make: endings of CCF facts §8.8."""
+"""Tests failures of the winner (CCF facts §8.8) that `e2e/scenarios/test_after_the_choice.py` does not cover."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from required_actions import required
 
 
 async def asked(world: World) -> str:
-    """Lose an open network, recover it up to where its members are asked; the winner's name."""
+    """Open a network, kill its majority, and wait for AwaitingMembers. Return the winner's name."""
     await world.operator()
     await world.open()
     await world.write()
@@ -50,7 +50,7 @@ async def shares_requested(world: World) -> None:
 
 
 def living(world: World, *, besides: str = "") -> list[str]:
-    """Names of the nodes of the recovered network that run."""
+    """Return the names of the recovered network's running nodes."""
     names = [one["name"] for one in world.watch.nodes(attempt=world.watch.attempt["number"])]
     runs = world.kubelet.runs
     return [name for name in names if name != besides and name in runs and runs[name].running]
@@ -58,7 +58,7 @@ def living(world: World, *, besides: str = "") -> list[str]:
 
 async def until_open(world: World, name: str) -> None:
     async with asyncio.timeout(PATIENCE):
-        while not world.node(name).user_frontend_open:  # noqa: ASYNC110 - a node tells nobody
+        while not world.node(name).user_frontend_open:  # noqa: ASYNC110 - the node provides no event to wait on
             await asyncio.sleep(0.02)
 
 
@@ -75,7 +75,7 @@ async def approve(world: World) -> None:
 
 
 @pytest.mark.quick
-async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(world: World) -> None:
+async def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_vote(world: World) -> None:
     winner = await asked(world)
     await vote(world, winner)
     await shares_requested(world)
@@ -96,8 +96,8 @@ async def test_after_the_vote_the_shares_are_submitted_again_at_the_new_primary(
 
 
 @pytest.mark.extended
-async def test_a_network_that_opened_before_its_members_were_asked_is_not_lost_either(world: World) -> None:
-    """The operator dies as it is about to ask them; they open it without being asked, and all of it is lost."""
+async def test_writes_to_a_service_opened_before_awaiting_members_survive_a_second_recovery(world: World) -> None:
+    """The operator crashes just before AwaitingMembers. The members open the service anyway, and all its nodes die."""
     await world.operator()
     await world.open()
     await world.write()
@@ -126,7 +126,7 @@ async def test_a_network_that_opened_before_its_members_were_asked_is_not_lost_e
     await world.operator()
     await world.watch.until("that it was opened", lambda s: len(s.status.get("history", [])) == 2)
     await world.watch.until("the choice", lambda s: s.attempt.get("phase") in ("AwaitingApproval", "AwaitingMembers"))
-    if world.watch.attempt["phase"] == "AwaitingApproval":  # joiners that the operator never met prove nothing
+    if world.watch.attempt["phase"] == "AwaitingApproval":  # joiners that were never observed provide no proof
         await approve(world)
     await world.recovered()
     await world.nothing_is_missing()

@@ -87,7 +87,7 @@ def test_the_pod_restarts_when_the_policy_or_the_certificate_changes(helm, defau
     assert pod_template(render(helm, MONITORING)) == pod_template(default)
 
 
-def test_the_claim_does_not_depend_on_the_name_overrides(helm, default):
+def test_pvc_name_does_not_depend_on_the_name_overrides(helm, default):
     def claim(objects):
         return pod_template(objects)["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"]
 

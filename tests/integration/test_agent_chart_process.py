@@ -88,7 +88,7 @@ def rendered_policy(helm, values):
     return parse_agent_policy(render(helm, values)["ConfigMap"]["data"]["policy.yaml"].encode(), "policy.yaml")
 
 
-def test_the_charts_defaults_are_the_agents(helm):
+def test_chart_defaults_match_the_agent_defaults(helm):
     minimal = yaml.safe_dump({"mode": "Observe", "attestation": VIRTUAL})
     assert rendered_policy(helm, {}) == parse_agent_policy(minimal.encode(), "minimal")
 

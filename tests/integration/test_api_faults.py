@@ -1,4 +1,4 @@
-"""The API server at its worst, while a network is being recovered."""
+"""Tests recoveries while the API server fails in various ways."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ from integration.world.world import MILESTONES, World
 
 
 @pytest.mark.extended
-async def test_a_storm_of_writes_by_others_costs_time_and_nothing_else(world: World) -> None:
-    """Two of three status writes are beaten by somebody else's write to the same object."""
+async def test_recovery_succeeds_despite_frequent_status_write_conflicts(world: World) -> None:
+    """Two of every three status writes conflict with another client's write to the same object."""
     numbers = itertools.count()
 
     async def be_faster(call: Call) -> None:
@@ -44,7 +44,7 @@ async def test_a_storm_of_writes_by_others_costs_time_and_nothing_else(world: Wo
 
 
 @pytest.mark.extended
-async def test_somebody_who_annotates_the_network_without_a_pause_starves_nobody(world: World) -> None:
+async def test_recovery_succeeds_while_another_client_continuously_annotates_the_network(world: World) -> None:
     async def annotate() -> None:
         for number in itertools.count():
             await world.api.patch(world.path, {"metadata": {"annotations": {"by": f"another-{number}"}}})
@@ -65,8 +65,8 @@ async def test_somebody_who_annotates_the_network_without_a_pause_starves_nobody
 
 
 @pytest.mark.extended
-async def test_a_loss_is_found_and_mended_without_any_watch(world: World) -> None:
-    """Nor any list that a watch begins with anew: all that is left are the passes that nothing wakes."""
+async def test_quorum_loss_is_detected_and_recovered_without_watches(world: World) -> None:
+    """The lists that restart a watch also fail, so only the periodic reconciles remain."""
     broken = False
 
     async def refuse_watches(call: Call) -> None:
@@ -86,7 +86,7 @@ async def test_a_loss_is_found_and_mended_without_any_watch(world: World) -> Non
     await world.nothing_is_missing()
 
 
-async def test_watches_that_break_again_and_again_are_taken_up_again(world: World) -> None:
+async def test_watches_reconnect_after_repeated_disconnections(world: World) -> None:
     operator = await world.operator()
     await world.open()
 
@@ -101,7 +101,7 @@ async def test_watches_that_break_again_and_again_are_taken_up_again(world: Worl
 
 
 @pytest.mark.extended
-async def test_an_api_server_that_restarts_in_the_middle_is_no_reason_to_begin_anew(world: World) -> None:
+async def test_recovery_attempt_continues_after_an_api_server_restart(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await world.write()
@@ -123,7 +123,7 @@ async def test_an_api_server_that_restarts_in_the_middle_is_no_reason_to_begin_a
 
 
 @pytest.mark.extended
-async def test_an_etcd_that_hangs_in_the_middle_is_waited_for(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_recovery_attempt_continues_after_etcd_hangs(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=2.0))
     operator = await world.operator()
     await world.open()
@@ -143,8 +143,8 @@ async def test_an_etcd_that_hangs_in_the_middle_is_waited_for(world: World, monk
 
 
 @pytest.mark.quick
-async def test_writes_that_are_refused_or_answered_into_the_void_happen_once(world: World) -> None:
-    """Of every kind of write the first fails: it is refused, or it takes effect and the operator never hears of it."""
+async def test_writes_take_effect_once_despite_refusals_and_lost_responses(world: World) -> None:
+    """The first write of each kind fails: it is refused, or it takes effect and its response is lost."""
     refused: set[str] = set()
     lost: set[str] = set()
 
@@ -177,7 +177,7 @@ def _writes_status(call: Call) -> bool:
 
 
 def _begins_a_watch(call: Call) -> bool:
-    """Whether all networks, or all that is ours of whatever network, is listed: looks list what is of one network."""
+    """Return whether a request lists all networks or all managed objects. A reconcile lists only one network's."""
     of_all = call.query.get("labelSelector") == labels.to_selector({labels.MANAGED_BY: labels.FIELD_MANAGER})
     return call.method == "GET" and (of_all or call.path.endswith("/ccfnetworks"))
 
@@ -187,7 +187,7 @@ def _watches_opened(operator: RunningOperator) -> int:
 
 
 def _went_on_after_losing(operator: RunningOperator) -> list[str]:
-    """Writes, but for the swap itself, that followed a lost swap without all having been looked at again."""
+    """Return the writes, except status writes, that followed a status conflict without a new observation."""
     wrong, lost = [], False
     for call in operator.proxy.calls:
         if call.method == "GET" and call.path.endswith("/pods") and not call.watches:

@@ -13,7 +13,7 @@ from terminal import Terminal
 
 
 @pytest.mark.quick
-async def test_the_page(world: World, terminal: Terminal) -> None:
+async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World, terminal: Terminal) -> None:
     page = Reading("runbooks/approval-required.md", __file__)
 
     async def follow(section: str) -> str:

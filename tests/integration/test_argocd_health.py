@@ -1,4 +1,4 @@
-"""The health rule for Argo CD, run in Argo CD's own interpreter on networks of every phase."""
+"""Runs the Argo CD health check in Argo CD's own interpreter, on networks in every phase."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def health(argocd: Path, of: dict[str, Any]) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
-def test_every_phase(argocd: Path, case: Case) -> None:
+def test_each_phase_has_the_expected_argo_cd_health(argocd: Path, case: Case) -> None:
     of = object_of(case)
     found = health(argocd, of)
     assert found["status"] == case.argocd, of["status"].get("reason")
@@ -37,7 +37,7 @@ def test_every_phase(argocd: Path, case: Case) -> None:
 @pytest.mark.parametrize(
     "case", [c for c in CASES if c.argocd in ("Degraded", "Suspended")], ids=lambda case: case.name
 )
-def test_whoever_must_act_reads_why_and_what(argocd: Path, case: Case) -> None:
+def test_degraded_or_suspended_message_has_the_reason_and_the_next_step(argocd: Path, case: Case) -> None:
     of = object_of(case)
     found = health(argocd, of)
     assert found["message"].startswith(f"{of['status']['reason']}: ") or of["status"]["reason"] == "Running"
@@ -45,12 +45,12 @@ def test_whoever_must_act_reads_why_and_what(argocd: Path, case: Case) -> None:
 
 
 @pytest.mark.parametrize("status", [None, {}, {"phase": "Running"}], ids=["none", "empty", "no conditions"])
-def test_without_conditions_it_is_not_healthy(argocd: Path, status: dict[str, Any] | None) -> None:
+def test_network_without_conditions_is_progressing(argocd: Path, status: dict[str, Any] | None) -> None:
     of = object_of(CASES[0]) | {"status": status}
     assert health(argocd, of)["status"] == "Progressing"
 
 
-def test_the_test_data_that_goes_with_it_to_argo_cd(argocd: Path) -> None:
+def test_bundled_argo_cd_test_data_passes_and_covers_every_health_status(argocd: Path) -> None:
     tests = yaml.safe_load(RULE.with_name("health_test.yaml").read_text())["tests"]
     found = [health(argocd, yaml.safe_load((RULE.parent / test["inputPath"]).read_text())) for test in tests]
     assert found == [test["healthStatus"] for test in tests]

@@ -14,7 +14,7 @@ def config_map(namespace: str, name: str, **data: str) -> dict[str, Any]:
 
 
 class Woken:
-    """How often each network was woken."""
+    """Counts the wake-ups of each network."""
 
     def __init__(self) -> None:
         self.times = {"a": 0, "b": 0}
@@ -26,7 +26,7 @@ class Woken:
         return wake
 
 
-async def test_a_network_is_woken_when_what_it_waits_for_appears_or_changes(
+async def test_network_is_woken_when_an_awaited_config_map_appears_or_changes(
     gateway: Gateway, namespace: str, control_plane: ControlPlane
 ) -> None:
     awaited, woken = AwaitedConfigMaps(gateway), Woken()
@@ -52,7 +52,7 @@ async def test_a_network_is_woken_when_what_it_waits_for_appears_or_changes(
     assert woken.times == {"a": 3, "b": 1}
 
 
-async def test_however_many_are_waited_for_each_has_its_turn(gateway: Gateway, namespace: str) -> None:
+async def test_many_awaited_config_maps_are_all_polled_in_batches(gateway: Gateway, namespace: str) -> None:
     awaited, woken = AwaitedConfigMaps(gateway), Woken()
     names = [f"m-{number}" for number in range(2 * AT_ONCE + 1)]
     awaited.expect("a", namespace, frozenset(names), woken.wakes("a"))

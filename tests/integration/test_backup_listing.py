@@ -81,7 +81,7 @@ def test_only_the_secret_provides_credentials(bucket, kubectl, monkeypatch, caps
     assert "a-wrong-secret" not in errors
 
 
-def test_the_command_of_the_pod_lists_a_volume(tmp_path) -> None:
+def test_listing_pod_command_lists_a_volume_without_changing_it(tmp_path) -> None:
     with written_on(tmp_path / "volume"):
         copy(tmp_path / "volume", store_in(tmp_path / "pvc" / "prod" / "bank"), order("first"))
     before = fingerprints(tmp_path / "pvc")

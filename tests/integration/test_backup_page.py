@@ -31,7 +31,9 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
-async def test_the_page(world: World, terminal: Terminal, fresh_control_plane: ControlPlane, tmp_path: Path) -> None:
+async def test_documented_commands_back_up_and_restore_a_network(
+    world: World, terminal: Terminal, fresh_control_plane: ControlPlane, tmp_path: Path
+) -> None:
     """The network is restored on another cluster, in another namespace, with fewer nodes."""
     page = Reading("operate/back-up-and-restore.md", __file__)
 

@@ -1,4 +1,4 @@
-"""From a CCFBackup to a network that is restored from it."""
+"""Tests backups, from creating a CCFBackup to restoring a network from it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ KEPT: dict[str, Any] = {"persistentVolumeClaim": {"claimName": "kept"}}
 
 
 async def backup(world: World, name: str, **options: Any) -> str:
-    """Ask for a backup of the network; its path."""
+    """Create a CCFBackup of the network, and return its API path."""
     path = f"/apis/{labels.API_VERSION}/namespaces/{world.namespace}/{labels.BACKUP_PLURAL}"
     spec = {"network": NETWORK, "destination": KEPT, **options}
     await world.api.ask(
@@ -34,7 +34,7 @@ async def backup(world: World, name: str, **options: Any) -> str:
 
 
 async def verified(world: World, path: str) -> Raw:
-    """The status of a backup once it was read back."""
+    """Wait until a backup is verified, and return its status."""
 
     async def probe() -> Raw | None:
         status: Raw = (await world.api.get(path)).get("status") or {}
@@ -46,7 +46,7 @@ async def verified(world: World, path: str) -> Raw:
 
 
 @pytest.mark.quick
-async def test_a_backup_is_made_beside_a_node_and_read_back(world: World) -> None:
+async def test_backup_avoids_the_primary_is_verified_and_uploads_incrementally(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
@@ -61,7 +61,7 @@ async def test_a_backup_is_made_beside_a_node_and_read_back(world: World) -> Non
     await world.nothing_is_missing()
 
 
-async def test_from_7_0_0_on_a_backup_holds_the_last_write_and_no_member_is_needed(world: World) -> None:
+async def test_backup_includes_the_last_write_without_an_operator_member_since_7_0_0(world: World) -> None:
     await world.operator()
     await world.open(1, image="registry.example/ccf-simulator:7.0.0", ccfVersion="7.0.0")
     last = await world.write()
@@ -70,7 +70,7 @@ async def test_from_7_0_0_on_a_backup_holds_the_last_write_and_no_member_is_need
 
 
 async def read_again(world: World, path: str, request: str) -> Raw:
-    """The condition Verified of a backup, once it was read back on a request."""
+    """Request another verification of a backup, and return the resulting Verified condition."""
     await world.api.patch(path, {"metadata": {"annotations": {labels.VERIFY_REQUEST: request}}})
 
     async def probe() -> Raw | None:
@@ -83,8 +83,8 @@ async def read_again(world: World, path: str, request: str) -> Raw:
 
 
 @pytest.mark.quick
-async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) -> None:
-    """The chunk is sent again, though the next backup is an incremental one."""
+async def test_verification_detects_a_tampered_chunk_and_a_tampered_manifest(world: World) -> None:
+    """The next backup uploads the chunk again, although it is incremental."""
     room = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
     claim = {"metadata": {"name": "kept"}, "spec": room}
     await world.api.ask("POST", f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims", claim)
@@ -110,9 +110,9 @@ async def test_a_tampered_chunk_and_a_tampered_manifest_are_found(world: World) 
 
 
 async def create_from_backup(world: World, **restore: Any) -> None:
-    """Create the network again, to go on from a backup."""
+    """Recreate the network with `spec.restore`."""
     spec = {**world.watch.versions[-1]["spec"], "restore": {"source": KEPT, **restore}}
-    world.watch.versions.clear()  # it is another object
+    world.watch.versions.clear()  # the new network is a different object
     manifest = {
         "apiVersion": labels.API_VERSION,
         "kind": labels.KIND,
@@ -123,7 +123,7 @@ async def create_from_backup(world: World, **restore: Any) -> None:
 
 
 @pytest.mark.quick
-async def test_a_network_of_which_nothing_is_left_goes_on_from_its_backup(world: World) -> None:
+async def test_deleted_network_without_volumes_is_restored_from_its_backup(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
@@ -153,8 +153,8 @@ def is_refused_because_of(status: Raw, network: str) -> bool:
 
 
 @pytest.mark.extended
-async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: World) -> None:
-    """Whose network has another name."""
+async def test_restore_is_refused_while_the_original_service_runs(world: World) -> None:
+    """The restored network has a different name from the original."""
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
@@ -179,8 +179,8 @@ async def test_no_backup_is_restored_beside_the_service_that_it_is_of(world: Wor
 
 
 @pytest.mark.extended
-async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: World) -> None:
-    """Nor are the volumes that the network has left, when somebody creates it again."""
+async def test_only_the_first_of_two_restores_of_a_backup_is_recovered(world: World) -> None:
+    """If the original network is recreated, the recovery of its old volumes is also refused."""
     await world.operator()
     await world.open(1, snapshots=CHUNKS_OF_10)
     for _ in range(12):
@@ -222,14 +222,14 @@ async def test_of_two_restores_of_one_backup_only_the_first_is_recovered(world: 
     await adopt("two", second)
     await refused("two")
 
-    world.watch.versions.clear()  # it is another object
+    world.watch.versions.clear()  # the new network is a different object
     await create(labels.KIND, labels.PLURAL, NETWORK, original)
     await adopt(NETWORK, await offered(NETWORK))
     await refused(NETWORK)
 
 
 @pytest.mark.extended
-async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -> None:
+async def test_backup_with_an_operator_member_includes_the_last_write(governed: World) -> None:
     world = governed
     await world.operator()
     await world.open(1, governance={"operatorMember": {"secretRef": {"name": SECRET}}})
@@ -240,7 +240,7 @@ async def test_the_operators_member_has_the_open_chunk_closed(governed: World) -
 
 
 @pytest.mark.extended
-async def test_rot_that_a_backup_finds_is_a_condition_of_the_network(world: World) -> None:
+async def test_corruption_found_by_a_backup_appears_in_the_network_conditions(world: World) -> None:
     operator = await world.operator()
     await world.open(snapshots=CHUNKS_OF_10, storage={"scrubInterval": "0s"})
     for _ in range(12):
@@ -266,7 +266,7 @@ async def test_rot_that_a_backup_finds_is_a_condition_of_the_network(world: Worl
 
 
 @pytest.mark.extended
-async def test_a_recovery_goes_on_where_the_cluster_knows_no_volume_snapshots(world: World) -> None:
+async def test_recovery_skips_volume_snapshots_if_the_cluster_does_not_support_them(world: World) -> None:
     await world.operator()
     await world.open(
         1, recovery={"snapshotBefore": {"deadline": "1h"}, "standingApproval": {"allVolumesVerified": True}}

@@ -1,4 +1,4 @@
-"""What happens to a network while a copy of its ledger is under way, to a real S3 server."""
+"""Tests node failures and recoveries during a backup to a real S3 server."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def store(tmp_path: Path) -> Iterator[FaultyStore]:
 
 
 class Hold:
-    """Holds the first file that is sent until it is let go, or broken off."""
+    """Blocks file uploads until the test releases them or breaks their connections."""
 
     def __init__(self) -> None:
         self._reached, self._decided = threading.Event(), threading.Event()
@@ -45,21 +45,21 @@ class Hold:
                 raise Broken
 
     async def reached(self) -> None:
-        """Until a file is held."""
+        """Wait until an upload is blocked."""
         assert await asyncio.to_thread(self._reached.wait, 60)
 
     def let_go(self) -> None:
-        """Let it pass, and all others."""
+        """Let the blocked upload and all later uploads continue."""
         self._decided.set()
 
     def break_off(self) -> None:
-        """Break its connection, and those of all others."""
+        """Break the connections of the blocked upload and all later uploads."""
         self._breaks = True
         self._decided.set()
 
 
 class Backups:
-    """Those of the network, in the bucket."""
+    """Creates and reads the network's backups in the bucket."""
 
     def __init__(self, world: World, store: FaultyStore) -> None:
         self._world, self._endpoint = world, store.endpoint
@@ -67,7 +67,7 @@ class Backups:
 
     @property
     def spec(self) -> dict[str, Any]:
-        """What is to be copied, and where to."""
+        """The backup spec, with the network and the destination."""
         bucket = {"bucket": BUCKET, "endpoint": self._endpoint, "credentialsSecretRef": {"name": "keys"}}
         return {"network": NETWORK, "destination": {"s3": bucket}, "progressDeadline": "20s"}
 
@@ -77,7 +77,7 @@ class Backups:
         await self._world.api.ask("POST", f"{self._objects}/{plural}", manifest)
 
     async def schedule(self, minutes_ago: int, verified: str | None = None) -> None:
-        """Let the schedule `regular` have missed a time of the day, once it names this backup as verified."""
+        """Wait until the schedule `regular` reports the backup `verified`, then give it a missed daily run."""
         path = f"{self._objects}/{labels.SCHEDULE_PLURAL}/regular"
 
         async def at_rest() -> bool:
@@ -85,18 +85,18 @@ class Backups:
             return bool(status.get("conditions")) and (status.get("verified") or {}).get("name") == verified
 
         await until("the schedule to be at rest", at_rest)
-        # Not by the hour: one that strikes while the test runs would bring another backup.
+        # An hourly schedule could become due during the test, and create another backup.
         at = f"{datetime.now(UTC) - timedelta(minutes=minutes_ago):%M %H} * * *"
         await self._world.api.patch(f"{path}/status", {"status": {"lastScheduledAt": "2020-01-01T00:00:00Z"}})
         await self._world.api.patch(path, {"spec": {"schedule": at, "suspend": False}})
 
     async def all(self) -> list[Raw]:
-        """The objects, the oldest first."""
+        """Return the CCFBackups, oldest first."""
         listed = (await self._world.api.get(f"{self._objects}/{labels.BACKUP_PLURAL}"))["items"]
         return sorted(listed, key=lambda one: str(one["metadata"]["creationTimestamp"]))
 
     async def reaches(self, kind: str, status: str, reason: str, after: str | None = None) -> Raw:
-        """The newest backup, once it has a condition; one that was made after the backup of this name."""
+        """Wait until the newest backup has this condition, and return it. Ignore the earlier backup named `after`."""
 
         async def probe() -> Raw | None:
             found = [one for one in await self.all() if one["metadata"]["name"] != after]
@@ -108,7 +108,7 @@ class Backups:
         return reached
 
     async def pods_are_gone(self) -> None:
-        """Until nothing is left of any copier."""
+        """Wait until no backup pod exists."""
         pods = f"/api/v1/namespaces/{self._world.namespace}/pods?labelSelector={labels.BACKUP_UID}"
 
         async def none() -> bool:
@@ -117,7 +117,7 @@ class Backups:
         await until("the copiers to be gone", none)
 
     def stored(self, credentials: Path) -> BackupStore:
-        """What is in the bucket."""
+        """Open the network's backup store in the bucket."""
         credentials.mkdir()
         for name, value in KEYS.items():
             (credentials / name).write_text(value)
@@ -137,7 +137,7 @@ async def backups(world: World, store: FaultyStore) -> Backups:
 
 
 @pytest.mark.extended
-async def test_the_node_is_killed_beside_which_a_ledger_is_copied(
+async def test_backup_completes_if_its_source_node_is_killed_during_the_upload(
     world: World, store: FaultyStore, backups: Backups
 ) -> None:
     store.before = hold = Hold()
@@ -152,10 +152,10 @@ async def test_the_node_is_killed_beside_which_a_ledger_is_copied(
 
 
 @pytest.mark.extended
-async def test_a_schedule_goes_on_across_a_recovery(
+async def test_backup_schedule_continues_across_a_recovery(
     world: World, store: FaultyStore, backups: Backups, tmp_path: Path
 ) -> None:
-    """Which comes first: the copy that was under way is given up, and made of the recovered service."""
+    """The recovery has priority. The upload in progress is abandoned, and is repeated from the recovered service."""
     schedule = {**backups.spec, "schedule": "0 * * * *", "retention": {"keepLast": 1}, "suspend": True}
     await backups.create(labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, "regular", schedule)
     await backups.schedule(20)
@@ -169,12 +169,12 @@ async def test_a_schedule_goes_on_across_a_recovery(
     world.kubelet.kill(*world.majority())
     await backups.reaches("Complete", "False", "Waiting", after=first)
     hold.break_off()
-    # No signal ends a copier here: as long as it tries again, a store that is well would let it finish.
+    # Signals do not stop a backup pod here. While it still retries, healthy storage would let it finish.
     await backups.pods_are_gone()
     store.before = lambda _method, _path: None
     await world.recovered()
 
-    # The first goes as soon as this one is whole.
+    # The first backup is removed as soon as this one is verified.
     second = await backups.reaches("Verified", "True", "Whole", after=first)
     assert (second["status"]["recoveryCount"], second["status"]["failures"]) == (1, 0)
     assert second["status"]["removed"] == [first]

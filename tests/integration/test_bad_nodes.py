@@ -1,4 +1,4 @@
-"""Nodes that hang, are slow, talk rubbish or are not who they were: none may hold a recovery up, or bring one about."""
+"""Nodes that hang, are slow, send invalid data or change identity must neither block nor trigger a recovery."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from simulator.faults import Faults
 
 
 @pytest.mark.extended
-async def test_a_survivor_that_is_slow_is_heard(world: World) -> None:
-    """It never comes to the last answer before the operator's patience ends; what it has said by then counts."""
+async def test_slow_survivor_does_not_block_the_recovery(world: World) -> None:
+    """The operator times out before the node's last response, and uses the responses that it has received."""
     await world.operator()
     await world.open()
     await world.write()
@@ -34,8 +34,8 @@ async def test_a_survivor_that_is_slow_is_heard(world: World) -> None:
 
 
 @pytest.mark.quick
-async def test_nodes_that_hang_are_not_lost(world: World) -> None:
-    """A majority that does not answer is a suspicion: nobody may act on it, and it goes with the first answer."""
+async def test_hung_majority_does_not_trigger_a_recovery(world: World) -> None:
+    """An unresponsive majority is only Suspected. The operator takes no action, and the first response clears it."""
     await world.operator()
     await world.open()
     await world.write()
@@ -58,7 +58,7 @@ async def test_nodes_that_hang_are_not_lost(world: World) -> None:
 
 
 @pytest.mark.quick
-async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world: World) -> None:
+async def test_responses_from_another_node_at_a_survivors_address_are_not_trusted(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -81,8 +81,8 @@ async def test_a_survivor_whose_address_another_has_taken_is_not_believed(world:
 
 
 @pytest.mark.extended
-async def test_a_candidate_that_never_comes_to_an_end_times_out_alone(world: World) -> None:
-    """It is waited for so long only where a person is to decide, who wants to see all results."""
+async def test_stuck_candidate_times_out_without_affecting_the_other_candidates(world: World) -> None:
+    """The operator waits this long only when an administrator decides, and so needs all the results."""
     await world.operator()
     await world.open(recovery={"mode": "Manual"})
     await world.write()
@@ -118,7 +118,7 @@ def _verdict(watch: NetworkWatch) -> str:
 
 
 def _runs(watch: NetworkWatch, pod: str | None) -> str | None:
-    """The pod, if it runs."""
+    """Return the pod's name if it is running, and otherwise None."""
     status = (watch.pods.get(pod, {}).get("status") or {}) if pod is not None else {}
     return pod if status.get("phase") == "Running" else None
 

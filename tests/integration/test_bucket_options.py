@@ -1,4 +1,4 @@
-"""Stores that want more than credentials in a Secret: a private authority, an identity of the cloud's, object lock."""
+"""Tests object storage that needs more than a Secret: a private CA, workload identity or Object Lock."""
 
 from __future__ import annotations
 
@@ -45,7 +45,9 @@ def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PrivateStore]:
         yield served
 
 
-def test_a_certificate_of_a_private_authority(store: PrivateStore, credentials: Path, tmp_path: Path) -> None:
+def test_bucket_with_a_private_ca_is_reachable_only_if_the_ca_is_mounted(
+    store: PrivateStore, credentials: Path, tmp_path: Path
+) -> None:
     with_snapshots(tmp_path / "volume")
     location = Location("private", BUCKET, store.endpoint)
     with pytest.raises(StoreFailed, match="InvalidCertificate UnknownIssuer") as untrusted:
@@ -57,7 +59,7 @@ def test_a_certificate_of_a_private_authority(store: PrivateStore, credentials: 
 
 @contextmanager
 def token_service(expected: str, of: PrivateStore) -> Iterator[str]:
-    """What gives credentials for a pod's token, as AWS' STS does."""
+    """Run a mock of AWS STS that exchanges a pod's token for credentials, and yield its URL."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -83,7 +85,7 @@ def token_service(expected: str, of: PrivateStore) -> Iterator[str]:
     server.server_close()
 
 
-def test_a_pod_to_which_the_cloud_gives_an_identity(
+def test_backup_gets_credentials_through_workload_identity(
     store: PrivateStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with_snapshots(tmp_path / "volume")
@@ -114,7 +116,9 @@ def test_uploads_over_tls_have_the_cheapest_checksum(store, credentials, tmp_pat
     assert "x-amz-checksum-sha256" not in headers
 
 
-def test_what_is_sent_is_locked(store: PrivateStore, credentials: Path, tmp_path: Path) -> None:
+def test_every_uploaded_object_gets_the_object_lock_retention(
+    store: PrivateStore, credentials: Path, tmp_path: Path
+) -> None:
     with_snapshots(tmp_path / "volume")
     (credentials / AUTHORITIES).write_text(store.authority)
     content = os.urandom(PART + 1)

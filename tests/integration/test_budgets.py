@@ -1,4 +1,4 @@
-"""Budgets by the word of Kubernetes' own disruption controller: a machine can be drained, and never a second one."""
+"""Tests PodDisruptionBudgets with the real disruption controller. Only one Kubernetes node can drain at a time."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.usefixtures("controllers")
 
 
 @pytest.mark.quick
-async def test_one_node_may_be_evicted_while_all_is_well_and_no_other_as_long_as_it_is_gone(world: World) -> None:
+async def test_healthy_network_allows_one_eviction_and_blocks_a_second(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -35,7 +35,7 @@ async def test_one_node_may_be_evicted_while_all_is_well_and_no_other_as_long_as
 
 
 @pytest.mark.extended
-async def test_none_may_be_evicted_in_a_recovery_and_no_pod_is_ever_under_two_budgets(world: World) -> None:
+async def test_recovery_blocks_evictions_and_each_pod_matches_one_disruption_budget(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -76,13 +76,13 @@ def test_no_candidate_is_evicted_when_there_are_more_than_spec_nodes(control_pla
 
 
 async def evict(world: World, pod: str) -> None:
-    """As `kubectl drain` does. Raises ApiError."""
+    """Evict a pod as `kubectl drain` does. Raises ApiError."""
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod, "namespace": world.namespace}}
     await world.api.ask("POST", f"/api/v1/namespaces/{world.namespace}/pods/{pod}/eviction", eviction)
 
 
 async def budgets_of(world: World, pod: str) -> list[str]:
-    """Names of the budgets that a pod is under, as Kubernetes selects."""
+    """Return the names of the PodDisruptionBudgets whose selectors match a pod, according to the API server."""
     found = []
     for budget in await settled(world):
         selector = budget["spec"]["selector"]

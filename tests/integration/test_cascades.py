@@ -1,4 +1,4 @@
-"""A network that is deleted in each of the ways that there are, with Kubernetes' own garbage collector beside."""
+"""Tests deleting a network with different cascade modes, with the real garbage collector."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("controllers")
 
 @pytest.mark.extended
 @pytest.mark.parametrize("cascade", ["foreground", "orphan"])
-async def test_a_deleted_network_leaves_its_volumes_and_nothing_that_runs(world: World, cascade: str) -> None:
+async def test_deleting_a_network_stops_its_pods_and_keeps_its_pvcs(world: World, cascade: str) -> None:
     await world.operator()
     await world.open()
     await world.write()

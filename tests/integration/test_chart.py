@@ -1,4 +1,4 @@
-"""The chart: what it renders, and what the rights it grants allow the operator and what not."""
+"""Tests what the operator's chart renders, and what its RBAC permissions allow and deny."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ def _one(documents: list[dict[str, Any]], kind: str) -> dict[str, Any]:
 
 
 @pytest.mark.quick
-def test_helm_finds_nothing_wrong(helm: Helm) -> None:
+def test_chart_passes_helm_lint(helm: Helm) -> None:
     assert "0 chart(s) failed" in helm("lint", "--strict", str(CHART))
 
 
 @pytest.mark.quick
-def test_the_charts_crds_are_the_models_and_are_kept(helm: Helm) -> None:
+def test_chart_crds_match_the_models_and_have_the_keep_policy(helm: Helm) -> None:
     rendered = [document for document in _render(helm) if document["kind"] == "CustomResourceDefinition"]
     assert all(one["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep" for one in rendered)
     made = list(crd.definitions())
@@ -59,7 +59,7 @@ def test_the_charts_crds_are_the_models_and_are_kept(helm: Helm) -> None:
 
 @pytest.mark.quick
 def test_pods_pass_the_restricted_standard(helm: Helm, control_plane: ControlPlane) -> None:
-    """Admission by the API server itself, in a namespace that enforces `restricted`."""
+    """The real API server admits the pods in a namespace that enforces `restricted`."""
     labels_of_namespace = {"pod-security.kubernetes.io/enforce": "restricted"}
     namespace = {
         "apiVersion": "v1",
@@ -101,7 +101,7 @@ def test_the_deployment_runs_one_operator_and_cannot_write_its_file_system(helm:
     assert "CCF_OPERATOR_LEASE" not in {variable["name"] for variable in container["env"]}
 
 
-def test_the_operator_is_told_by_what_network_policies_find_its_pods(helm: Helm) -> None:
+def test_operator_gets_its_pod_labels_only_if_network_policies_are_enabled(helm: Helm) -> None:
     def rendered(*arguments: str) -> tuple[dict[str, Any], str | None, list[str]]:
         documents = _render(helm, *arguments)
         template = _one(documents, "Deployment")["spec"]["template"]
@@ -139,7 +139,7 @@ def test_the_values_of_each_release_render_like_the_defaults(helm: Helm, tmp_pat
 
 
 @pytest.mark.quick
-def test_the_argo_cd_health_check_is_also_at_its_first_path() -> None:
+def test_argo_cd_health_check_is_also_available_at_its_original_path() -> None:
     current = CHART / "argocd/ccf.dev/CCFNetwork/health.lua"
     assert (CHART / "argocd-health.lua").read_text() == current.read_text(), f"copy {current} to argocd-health.lua"
 
@@ -149,7 +149,7 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
     helm: Helm, control_plane: ControlPlane, namespace: str
 ) -> None:
     release = ["ccf-operator", "--namespace", namespace, "--kubeconfig", str(control_plane.kubeconfig)]
-    # The session's CRD was not made by Helm.
+    # Helm did not create the CRD that the tests share.
     helm("install", *release[:1], str(CHART), *release[1:], "--take-ownership", "--force-conflicts", "--wait=hookOnly")
     helm("upgrade", *release[:1], str(CHART), *release[1:], "--set", "logLevel=debug", "--wait=hookOnly")
     shown = control_plane.kubectl("get", "--namespace", namespace, "deployment/ccf-operator", "-o", "json").stdout
@@ -169,7 +169,7 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
 
 @pytest.fixture
 def namespaced_rights(helm: Helm, control_plane: ControlPlane, namespace: str) -> str:
-    """The chart's rights for the test's namespace only; its name."""
+    """Grant the chart's RBAC permissions in only the test's namespace, and return that namespace."""
     _grant(control_plane, _render(helm, "--set", f"watchNamespaces={{{namespace}}},crd.install=false"))
     return namespace
 
@@ -183,13 +183,13 @@ def _grant(control_plane: ControlPlane, documents: list[dict[str, Any]]) -> None
 
 @pytest_asyncio.fixture
 async def operator_gateway(control_plane: ControlPlane) -> AsyncIterator[Gateway]:
-    """A gateway of the operator's service account."""
+    """A gateway that uses the operator's ServiceAccount."""
     async with await Gateway.connect(str(control_plane.operator_kubeconfig)) as connected:
         yield connected
 
 
 @pytest.mark.quick
-async def test_the_operators_rights_suffice_for_all_it_does(
+async def test_chart_permissions_allow_the_api_calls_of_the_operator(
     operator_gateway: Gateway, namespaced_rights: str, create_network: Create
 ) -> None:
     gateway, namespace = operator_gateway, namespaced_rights
@@ -272,7 +272,7 @@ async def test_the_operators_rights_suffice_for_all_it_does(
         ("delete", "networkpolicies.networking.k8s.io"),
     ],
 )
-def test_the_operator_has_no_right_it_does_not_need(
+def test_operator_has_no_unnecessary_permissions(
     control_plane: ControlPlane, namespaced_rights: str, verb: str, resource: str
 ) -> None:
     done = control_plane.kubectl(
@@ -288,7 +288,7 @@ def test_the_operator_has_no_right_it_does_not_need(
 
 
 @pytest.mark.quick
-async def test_the_operator_reads_the_secrets_of_its_members_and_no_other(
+async def test_operator_can_read_only_the_secrets_of_operator_members(
     operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane, helm: Helm
 ) -> None:
     for name in ("bank-operator", "other"):
@@ -312,7 +312,7 @@ async def test_the_operator_reads_the_secrets_of_its_members_and_no_other(
         assert said.stdout.strip() == "no", verb
 
 
-def test_a_member_without_a_name_is_refused(binaries: Path, tmp_path: Path) -> None:
+def test_operator_member_without_a_secret_name_is_refused(binaries: Path, tmp_path: Path) -> None:
     done = subprocess.run(
         [str(binaries / "helm"), "template", "x", str(CHART), "--set-json", 'operatorMembers=[{"namespace": "a"}]'],
         text=True,
@@ -325,7 +325,7 @@ def test_a_member_without_a_name_is_refused(binaries: Path, tmp_path: Path) -> N
 
 
 @pytest.mark.quick
-async def test_rights_end_at_the_watched_namespaces(
+async def test_permissions_apply_only_in_the_watched_namespaces(
     operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane
 ) -> None:
     assert await operator_gateway.list_pods(namespaced_rights, "bank") == []
@@ -337,7 +337,7 @@ async def test_rights_end_at_the_watched_namespaces(
         await operator_gateway.list_networks()
 
 
-async def test_the_uninstall_guard_finds_networks_with_the_operators_rights(
+async def test_uninstall_guard_finds_networks_with_the_operator_permissions(
     operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane, create_network: Create
 ) -> None:
     assert await remaining(operator_gateway, [namespaced_rights]) == []
@@ -359,7 +359,7 @@ async def test_the_uninstall_guard_finds_networks_with_the_operators_rights(
     assert f"{namespaced_rights}/bank" in said.decode()
 
 
-def test_monitoring_is_set_up_where_it_is_wanted(helm: Helm) -> None:
+def test_pod_monitor_and_alert_rules_are_rendered_only_if_enabled(helm: Helm) -> None:
     assert not {"PodMonitor", "ServiceMonitor", "Service", "PrometheusRule"} & {
         document["kind"] for document in _render(helm)
     }
@@ -386,7 +386,7 @@ def test_a_service_monitor_finds_the_operators_pods_through_a_service(helm: Helm
     assert port["targetPort"] in {one["name"] for one in pod["spec"]["containers"][0]["ports"]}
 
 
-def test_the_values_of_the_page_on_monitoring_set_up_all_that_it_says(helm: Helm, tmp_path: Path) -> None:
+def test_documented_monitoring_values_render_the_monitor_dashboard_and_alerts(helm: Helm, tmp_path: Path) -> None:
     [values] = [block.text for block in blocks("operate/monitor.md") if block.language == "yaml"]
     (tmp_path / "values.yaml").write_text(values)
     rendered = _render(helm, "--values", str(tmp_path / "values.yaml"))
@@ -419,14 +419,14 @@ def test_alerts_link_to_the_configured_runbooks(helm: Helm, values: list[str], e
     }
 
 
-def test_grafana_finds_the_dashboard_where_it_is_wanted(helm: Helm) -> None:
+def test_enabled_dashboard_is_rendered_with_the_grafana_label(helm: Helm) -> None:
     rendered = _render(helm, "--set", "metrics.dashboard.enabled=true")
     [found] = [one for one in rendered if one["metadata"].get("labels", {}).get("grafana_dashboard") == "1"]
     assert json.loads(found["data"]["ccf-networks.json"]) == json.loads((CHART / "dashboard.json").read_text())
 
 
 @pytest.mark.parametrize("shards", [1, 2])
-def test_of_the_operators_of_each_shard_one_holds_its_lease(helm: Helm, shards: int) -> None:
+def test_each_shard_has_its_own_deployment_and_lease(helm: Helm, shards: int) -> None:
     rendered = _render(helm, "--set", f"replicas=2,shards={shards}")
     deployments = [document["spec"] for document in rendered if document["kind"] == "Deployment"]
     containers = [one["template"]["spec"]["containers"][0] for one in deployments]
@@ -439,7 +439,7 @@ def test_of_the_operators_of_each_shard_one_holds_its_lease(helm: Helm, shards: 
     assert [one["replicas"] for one in deployments] == [2] * shards
 
 
-def test_replicas_keep_apart_where_they_can_and_leave_a_lost_machine_soon(helm: Helm) -> None:
+def test_replicas_prefer_separate_hosts_and_tolerate_a_failed_host_only_briefly(helm: Helm) -> None:
     rendered = _render(helm, "--set", "replicas=2,shards=2,priorityClassName=high,tolerations[0].key=ours")
     deployments = [one["spec"] for one in rendered if one["kind"] == "Deployment"]
     budgets = [one["spec"] for one in rendered if one["kind"] == "PodDisruptionBudget"]
@@ -469,7 +469,7 @@ def test_an_affinity_in_the_values_is_kept(helm: Helm, kind: str) -> None:
     assert affinity.keys() == {kind, "podAntiAffinity"}
 
 
-def test_the_operator_is_told_where_traces_go(helm: Helm) -> None:
+def test_traces_endpoint_value_sets_the_otlp_variable(helm: Helm) -> None:
     rendered = _render(helm, "--set", "tracesEndpoint=http://collector:4318")
     [container] = _one(rendered, "Deployment")["spec"]["template"]["spec"]["containers"]
     assert {"name": "OTEL_EXPORTER_OTLP_ENDPOINT", "value": "http://collector:4318"} in container["env"]

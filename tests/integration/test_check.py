@@ -80,7 +80,9 @@ def not_passed(done):
     return {check: result for check, result in results(done).items() if result != "pass"}
 
 
-def test_policies_and_quotas_are_found_and_nothing_changes(cluster, namespace, members, personal_environment, tmp_path):
+def test_check_reports_policy_and_quota_failures_without_changing_the_cluster(
+    cluster, namespace, members, personal_environment, tmp_path
+):
     def shell(command):
         words = ["sh", "-c", command]
         return subprocess.run(

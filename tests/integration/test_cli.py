@@ -1,4 +1,4 @@
-"""Members and operators with nothing but `kubectl` and `kubectl ccf`, on a network that really runs."""
+"""Tests the tasks of members and administrators on a running network, with only `kubectl` and `kubectl ccf`."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ NAMES = ("alice", "bob", "carol")
 
 @dataclass
 class Said:
-    """How a command ended."""
+    """The exit code and output of a command."""
 
     code: int
     out: str
@@ -47,26 +47,26 @@ class Said:
 
 @dataclass
 class Workstation:
-    """Three members at their machines."""
+    """Runs the plugin for up to three members."""
 
     world: World
     control_plane: ControlPlane
     directory: Path
     people: list[GeneratedMember]
-    """Of the network, in order."""
+    """The network's members, in order."""
     given: dict[str, GeneratedMember]
 
     def file(self, name: str) -> str:
         return str(self.directory / name)
 
     async def ccf(self, *words: str) -> Said:
-        """kubectl ccf, in a thread of this process."""
+        """Run `kubectl ccf` in a thread of this process."""
         where = ("--kubeconfig", str(self.control_plane.kubeconfig), "--namespace", self.world.namespace)
         with redirect_stdout(_Routed(sys.stdout)) as out, redirect_stderr(_Routed(sys.stderr)) as err:
             return await asyncio.to_thread(_run, [*words, *where], out, err)
 
     async def done(self, *words: str) -> str:
-        """The same; what it said, having succeeded."""
+        """Run `kubectl ccf`, assert that it succeeds, and return its output."""
         said = await self.ccf(*words)
         assert said.code == 0, f"{words}: {said.out}\n{said.err}"
         return said.out
@@ -82,14 +82,14 @@ class Workstation:
         return json.loads(await self.as_member(name, command, "-o", "json"))["signed"]
 
     async def prepare(self, name: str, kind: str, *words: str) -> str:
-        """What `prepare` says, in JSON."""
+        """Run `prepare`, and return its JSON output."""
         for stale in self.directory.glob(f"{name}-{kind}*"):
             stale.unlink()
         cert, file = self.file(f"{name}_cert.pem"), self.file(f"{name}-{kind}")
         return await self.done("prepare", kind, "bank", *words, "--cert", cert, "--out", file, "-o", "json")
 
     def sign(self, name: str, step: dict[str, str]) -> tuple[str, ...]:
-        """Sign what was prepared; the command that sends it."""
+        """Sign a prepared message, and return the command that sends it."""
         key = load_pem_private_key(self.given[name].key_pem.encode(), None)
         assert isinstance(key, ec.EllipticCurvePrivateKey)
         signature = self.directory / f"{name}.sig"
@@ -97,7 +97,7 @@ class Workstation:
         return ("finish", "bank", step["file"], "--signature", str(signature), "-o", "json")
 
     async def elsewhere(self, name: str, kind: str, *words: str) -> str:
-        """A member whose key no command gets: prepare, sign, finish, until no more signature is asked for."""
+        """Prepare, sign and finish until no more signatures are needed. No command receives the signing key."""
         said = await self.prepare(name, kind, *words)
         step = json.loads(said)
         while "toBeSigned" in step:
@@ -106,12 +106,12 @@ class Workstation:
         return said
 
     async def open(self) -> None:
-        """The first members accept whatever service the operator offers, as many as it takes."""
+        """Have a majority of the members accept the service that the operator offers."""
         for one in self.people[: len(self.people) // 2 + 1]:
             await self.as_member(one.name, "open")
 
     async def start(self, *names: str, nodes: int = 3, threshold: int = 1, **spec: Any) -> None:
-        """A network of these members, which waits to be opened."""
+        """Create a network with these members, and wait for AwaitingOpen."""
         self.people += [self.given[name] for name in names]
         for one in self.people:
             (self.directory / f"{one.name}_cert.pem").write_text(one.certificate_pem)
@@ -122,7 +122,7 @@ class Workstation:
         await self.world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
 
     async def started_and_open(self, *names: str, nodes: int = 3, **spec: Any) -> None:
-        """The same, opened."""
+        """Create a network with these members, and open it."""
         await self.start(*names, nodes=nodes, **spec)
         for name in names:
             await self.as_member(name, "ack")
@@ -131,7 +131,7 @@ class Workstation:
 
 
 class _Routed(io.TextIOBase):
-    """A standard stream that keeps what one thread writes apart from everybody else's."""
+    """A standard stream that captures one thread's output separately from that of other threads."""
 
     def __init__(self, everybody: TextIO) -> None:
         self.everybody = everybody
@@ -153,7 +153,7 @@ def _run(words: list[str], out: _Routed, err: _Routed) -> Said:
 
 @pytest.fixture(scope="session")
 def given() -> dict[str, GeneratedMember]:
-    """Members whose keys are made once."""
+    """The members by name. Their keys are generated only once."""
     return {name: generate_member(name) for name in NAMES}
 
 
@@ -166,7 +166,7 @@ async def at(
     given: dict[str, GeneratedMember],
     monkeypatch: pytest.MonkeyPatch,
 ) -> AsyncIterator[Workstation]:
-    """Members at their machines, and no network yet."""
+    """The members' workstation, before any network exists."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
     monkeypatch.setenv("KUBECTL", str(control_plane.binaries / "kubectl"))
     keys = tmp_path / "keys"
@@ -196,7 +196,7 @@ async def test_a_virtual_service_opens_only_if_the_policy_accepts_virtual(at: Wo
 
 
 @pytest.mark.quick
-async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation) -> None:
+async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: Workstation) -> None:
     await at.start(*NAMES, threshold=2)
     assert "kubectl ccf open bank" in await at.done("status", "bank")
     early = await at.ccf("open", "bank", *at.keys("alice"), "--yes")
@@ -273,7 +273,7 @@ async def test_from_nothing_to_open_through_a_loss_to_open_again(at: Workstation
 
 
 @pytest.mark.extended
-async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstation) -> None:
+async def test_members_create_list_vote_on_and_withdraw_proposals(at: Workstation) -> None:
     await at.started_and_open(*NAMES, nodes=1)
     before = at.world.certificate()
     file = at.directory / "proposal.json"
@@ -303,7 +303,7 @@ async def test_a_proposal_is_made_explained_voted_on_and_withdrawn(at: Workstati
 
 
 @pytest.mark.extended
-async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: Workstation) -> None:
+async def test_possible_data_loss_is_explained_approved_and_recorded_in_the_history(at: Workstation) -> None:
     await at.started_and_open("alice")
     not_now = await at.ccf("recovery", "approve", "bank", "--yes")
     assert not_now.code == Exit.NOT_NOW
@@ -342,7 +342,7 @@ async def test_a_loss_that_needs_approval_is_explained_approved_and_told_of(at: 
     assert past["approval"]["possibleLoss"]
 
 
-async def test_a_fork_made_by_hand_is_unmasked(at: Workstation) -> None:
+async def test_member_commands_refuse_a_manually_created_fork(at: Workstation) -> None:
     await at.started_and_open("alice")
     at.world.kubelet.kill(*at.world.majority())
     await at.world.members_asked()
@@ -390,7 +390,7 @@ async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation
 
 
 class _Keyboard(io.StringIO):
-    """The terminal of somebody who says yes when the test does."""
+    """Standard input that confirms a prompt when the test allows it."""
 
     def __init__(self) -> None:
         super().__init__("y\n")
@@ -402,7 +402,7 @@ class _Keyboard(io.StringIO):
 
 
 @pytest.mark.extended
-async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
+async def test_pending_vote_to_trust_a_joiner_is_refused_after_its_primary_dies(
     at: Workstation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two of four nodes would be left. One ballot waits at the prompt, one for its signature."""
@@ -425,7 +425,7 @@ async def test_a_vote_under_way_does_not_trust_a_joiner_whose_primary_has_died(
 
 
 async def offer_a_fork(world: World) -> None:
-    """What a person at the keyboard might do: a copy of the winner's pod, on a copy of a dead node's ledger."""
+    """Create a fork as an administrator could: run a copy of the winner's pod on a copy of a dead node's ledger."""
     winner = world.watch.attempt["winner"]
     core = f"/api/v1/namespaces/{world.namespace}"
     pod = await world.api.ask("GET", f"{core}/pods/{winner['node']}")
@@ -460,7 +460,7 @@ async def offers(host: str) -> bool:
 
 
 def members_of(watch: NetworkWatch) -> dict[str, Any]:
-    """What the status says of the members; empty if nothing."""
+    """Return `status.governance`, or an empty dict."""
     return watch.status.get("governance") or {}
 
 
@@ -470,7 +470,7 @@ async def proposals(at: Workstation) -> list[dict[str, Any]]:
 
 
 @pytest.mark.extended
-async def test_volumes_whose_ledger_is_signed_with_cose_alone_are_adopted_and_opened(at: Workstation) -> None:
+async def test_volumes_with_a_cose_only_ledger_are_adopted_and_opened(at: Workstation) -> None:
     world = at.world
     await at.started_and_open("alice", nodes=1, image="registry.example/ccf-simulator:7.0.24_CoseOnly", ccfVersion=None)
     await world.delete()

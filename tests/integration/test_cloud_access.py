@@ -203,7 +203,7 @@ def metadata_server(gcs, monkeypatch):
 
 
 @pytest.mark.parametrize("injected", [False, True], ids=["proxy in the spec", "injected proxy"])
-def test_gcs_workload_identity_asks_the_metadata_server_directly(
+def test_gcs_workload_identity_bypasses_the_proxy_for_the_metadata_server(
     gcs, metadata_server, connect, check_access, monkeypatch, injected
 ):
     with forward_proxy(gcs.endpoint) as proxy:
@@ -283,7 +283,7 @@ def test_a_wrong_proxy_password_is_denied_but_not_shown(storage, proxy, connect)
     assert "hidden" not in str(refused)
 
 
-def test_a_proxy_that_opens_no_tunnel_is_named(azurite, connect):
+def test_error_names_the_proxy_if_it_refuses_the_tunnel(azurite, connect):
     with forward_proxy() as proxy:
         store = connect(azurite.location, {KEY: azure.KEY}, timedelta(seconds=0.4), proxy=proxy.url)
         refused = failure_of(store.files)

@@ -1,4 +1,4 @@
-"""What a shell offers after `kubectl ccf`, by kubectl's own completion."""
+"""Tests shell completion for `kubectl ccf` through kubectl's own completion command."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from integration.manifests import minimal
 
 @pytest.fixture
 def offered(personal_environment: dict[str, str]) -> Callable[..., list[str]]:
-    """What kubectl offers for the last of the words."""
+    """A function that returns kubectl's completions for the last word."""
 
     def ask(*words: str) -> list[str]:
         command = ["kubectl", "__complete", "ccf", *words]
@@ -25,7 +25,7 @@ def offered(personal_environment: dict[str, str]) -> Callable[..., list[str]]:
     return ask
 
 
-def test_commands_options_and_names(
+def test_completion_offers_commands_options_networks_and_namespaces(
     offered: Callable[..., list[str]], create_network: Callable[..., dict[str, Any]], namespace: str
 ) -> None:
     assert offered("stat") == ["status"]

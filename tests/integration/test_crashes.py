@@ -1,4 +1,4 @@
-"""An operator that is killed over and over: after every kind of write it makes, and at every step of a recovery."""
+"""Kills the operator after every kind of write, and in every phase of a recovery."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from integration.world.world import MILESTONES, World
 
 
 @pytest.mark.extended
-async def test_an_operator_killed_over_and_over_goes_on(world: World) -> None:
+async def test_recovery_completes_although_the_operator_is_killed_repeatedly(world: World) -> None:
     mortal = Mortal(world)
     living = asyncio.create_task(mortal.live())
     try:

@@ -1,4 +1,4 @@
-"""What the API server makes of manifests: defaults, refusals, subresources, columns."""
+"""Tests the CCFNetwork CRD on a real API server: defaults, validation, subresources and columns."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def _apply(control_plane: ControlPlane, namespace: str, manifest: dict[str, Any]
 
 
 @pytest.mark.quick
-def test_what_a_user_leaves_out_is_filled_in_as_the_models_say(create_network: Create) -> None:
+def test_omitted_fields_get_the_defaults_of_the_models(create_network: Create) -> None:
     given = minimal()["spec"]
     answered = create_network(minimal())["spec"]
     assert answered["nodes"] == 3
@@ -50,7 +50,7 @@ def test_what_a_user_leaves_out_is_filled_in_as_the_models_say(create_network: C
     assert CCFNetworkSpec.model_validate(answered) == CCFNetworkSpec.model_validate(given)
 
 
-def test_a_part_given_leaves_the_rest_of_it_at_the_default(create_network: Create) -> None:
+def test_partially_set_section_gets_defaults_for_its_other_fields(create_network: Create) -> None:
     spec = create_network(
         minimal(recovery={"mode": "Manual"}, pods={"resources": {"limits": {"memory": "1Gi"}}}, storage={})
     )["spec"]
@@ -66,7 +66,7 @@ def test_a_part_given_leaves_the_rest_of_it_at_the_default(create_network: Creat
     }
 
 
-def test_free_form_member_data_and_null_are_taken(create_network: Create) -> None:
+def test_free_form_member_data_and_null_are_accepted(create_network: Create) -> None:
     spec = create_network(
         minimal(members=[member("alice", data={"is_operator": True, "deep": {"a": [1, "x"]}}, recoveryRole=None)])
     )["spec"]
@@ -212,7 +212,7 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize(("manifest", "says"), REFUSED.values(), ids=REFUSED.keys())
-def test_a_wrong_manifest_is_refused_with_what_to_write(
+def test_invalid_manifest_is_refused_with_the_expected_message(
     control_plane: ControlPlane, manifest: dict[str, Any], says: str
 ) -> None:
     done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
@@ -237,14 +237,14 @@ def test_every_key_that_the_operator_owns_is_refused_with_the_reason(control_pla
 
 
 @pytest.mark.parametrize("field", ["image", "members", "constitution"])
-def test_what_is_required_is_named(control_plane: ControlPlane, field: str) -> None:
+def test_missing_required_field_is_named_in_the_error(control_plane: ControlPlane, field: str) -> None:
     manifest = minimal()
     del manifest["spec"][field]
     done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
     assert f"spec.{field}: Required value" in done.stderr
 
 
-def test_owners_alone_suffice_with_a_threshold_of_one(create_network: Create) -> None:
+def test_network_with_only_a_recovery_owner_and_threshold_one_is_accepted(create_network: Create) -> None:
     spec = create_network(minimal(members=[member("alice", recoveryRole="Owner")], recoveryThreshold=1))["spec"]
     assert spec["recoveryThreshold"] == 1
 
@@ -280,7 +280,7 @@ CHANGES: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize(("change", "says"), CHANGES.values(), ids=CHANGES.keys())
-def test_what_governance_owns_cannot_be_changed(
+def test_immutable_fields_cannot_change_after_the_service_exists(
     control_plane: ControlPlane, namespace: str, change: dict[str, Any], says: str
 ) -> None:
     before = minimal(
@@ -296,7 +296,7 @@ def test_what_governance_owns_cannot_be_changed(
 
 
 @pytest.mark.parametrize(("change", "says"), CHANGES.values(), ids=CHANGES.keys())
-def test_what_a_service_was_not_made_of_yet_can_be_corrected(
+def test_immutable_fields_can_be_corrected_before_the_service_exists(
     control_plane: ControlPlane, namespace: str, change: dict[str, Any], says: str
 ) -> None:
     before = minimal(
@@ -362,7 +362,7 @@ def test_new_values_are_checked_on_update(control_plane: ControlPlane, namespace
     assert message_of("", "n in oldSelf") in output
 
 
-def test_an_existing_network_keeps_values_that_new_values_may_not_have(
+def test_existing_network_stays_writable_with_values_that_new_rules_reject(
     control_plane: ControlPlane, namespace: str
 ) -> None:
     """A copy of the CRD in another API group is upgraded, so that other tests keep the real one."""
@@ -399,7 +399,7 @@ def test_an_existing_network_keeps_values_that_new_values_may_not_have(
 
 
 @pytest.mark.quick
-def test_the_rest_can_be_changed(control_plane: ControlPlane, namespace: str) -> None:
+def test_nodes_image_storage_size_and_log_level_can_be_changed(control_plane: ControlPlane, namespace: str) -> None:
     assert _apply(control_plane, namespace, minimal())[0] == 0
     changed = minimal(nodes=5, image="registry.example/ccf-app:7.0.1", storage={"size": "20Gi"}, logLevel="Debug")
     code, output = _apply(control_plane, namespace, changed)
@@ -407,7 +407,9 @@ def test_the_rest_can_be_changed(control_plane: ControlPlane, namespace: str) ->
 
 
 @pytest.mark.parametrize("how", [["apply"], ["apply", "--server-side"]], ids=["client-side", "server-side"])
-def test_applying_the_same_again_changes_nothing(control_plane: ControlPlane, namespace: str, how: list[str]) -> None:
+def test_reapplying_the_same_manifest_changes_nothing(
+    control_plane: ControlPlane, namespace: str, how: list[str]
+) -> None:
     manifest = json.dumps(minimal(members=[member("alice", data={"x": [1]}), without_share("bob")]))
 
     def apply() -> dict[str, Any]:
@@ -416,7 +418,7 @@ def test_applying_the_same_again_changes_nothing(control_plane: ControlPlane, na
         metadata: dict[str, Any] = json.loads(done.stdout)["metadata"]
         return metadata
 
-    # The second one may store the status that says that nobody has looked; no third one does anything.
+    # The second apply may store the default status of an unobserved network. The third changes nothing.
     first, second, third = apply(), apply(), apply()
     assert third["resourceVersion"] == second["resourceVersion"]
     assert third["generation"] == first["generation"]
@@ -465,7 +467,7 @@ async def test_scale_reads_and_sets_nodes(
 
 
 def _full(model: type[BaseModel]) -> dict[str, Any]:
-    """A value for every field of a status model, by its JSON schema."""
+    """Return a value for every field of a status model, based on its JSON schema."""
     document = model.model_json_schema(by_alias=True)
     definitions = document.get("$defs", {})
 
@@ -491,7 +493,7 @@ def _full(model: type[BaseModel]) -> dict[str, Any]:
 
 
 @pytest.mark.quick
-async def test_a_status_with_every_field_comes_back_as_written(
+async def test_status_with_every_field_is_stored_unchanged(
     namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
     status = NetworkStatus.model_validate({**_full(NetworkStatus), "nodesTotal": 3})
@@ -507,7 +509,7 @@ async def test_a_status_with_every_field_comes_back_as_written(
     assert owned == [{"f:status": {}}], "it is owned as a whole, and not field by field"
 
 
-async def test_a_fresh_status_with_its_nulls_is_taken_too(
+async def test_initial_status_with_null_fields_is_accepted(
     namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
     created = create_network(minimal())
@@ -517,7 +519,7 @@ async def test_a_fresh_status_with_its_nulls_is_taken_too(
 
 
 @pytest.mark.quick
-async def test_the_columns_say_how_it_is(
+async def test_printer_columns_show_the_network_status(
     control_plane: ControlPlane, namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
     created = create_network(minimal())
@@ -542,7 +544,7 @@ async def test_the_columns_say_how_it_is(
 
 
 @pytest.mark.quick
-async def test_who_deletes_all_of_a_namespace_keeps_the_networks(
+async def test_kubectl_delete_all_does_not_delete_networks(
     control_plane: ControlPlane, namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
     create_network(minimal())
@@ -555,12 +557,12 @@ async def test_who_deletes_all_of_a_namespace_keeps_the_networks(
 
 @pytest.mark.parametrize("example", sorted((REPOSITORY / "examples").glob("*.yaml")), ids=lambda path: path.name)
 @pytest.mark.quick
-def test_the_examples_are_taken(control_plane: ControlPlane, namespace: str, example: Path) -> None:
+def test_example_manifests_are_accepted(control_plane: ControlPlane, namespace: str, example: Path) -> None:
     done = control_plane.kubectl("apply", "--namespace", namespace, "-o", "json", "-f", str(example))
     assert done.returncode == 0, done.stderr
     CCFNetworkSpec.model_validate(json.loads(done.stdout)["spec"])
 
 
-def test_every_part_is_explained(control_plane: ControlPlane) -> None:
+def test_kubectl_explain_shows_the_field_description(control_plane: ControlPlane) -> None:
     explained = control_plane.kubectl("explain", "ccfnetwork.spec.recovery.mode").stdout
     assert Recovery.model_fields["mode"].description in " ".join(explained.split())

@@ -1,4 +1,4 @@
-"""Decisions about recoveries against a real API server: what it takes, and that the operator answers at once."""
+"""Tests which recovery decisions a real API server accepts, and that the operator answers them immediately."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def _create(control_plane: ControlPlane, namespace: str, manifest: Raw) -> subpr
         (decision(reason="x" * 1001), "may not be more than 1000"),
     ],
 )
-def test_what_makes_no_sense_is_refused(control_plane: ControlPlane, namespace: str, manifest: Raw, said: str) -> None:
+def test_invalid_decision_is_refused(control_plane: ControlPlane, namespace: str, manifest: Raw, said: str) -> None:
     done = _create(control_plane, namespace, manifest)
     assert done.returncode != 0
     assert said in done.stderr
@@ -66,7 +66,7 @@ def test_a_decision_cannot_be_changed(control_plane: ControlPlane, namespace: st
 
 
 @pytest.mark.quick
-async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
+async def test_answering_a_decision_checks_its_uid_and_changes_only_its_status(
     gateway: Gateway, control_plane: ControlPlane, namespace: str
 ) -> None:
     made = json.loads(_create(control_plane, namespace, decision()).stdout)
@@ -80,7 +80,7 @@ async def test_an_answer_goes_to_the_very_object_and_changes_nothing_else(
 
 
 @pytest.mark.parametrize("action", sorted(set(Action) - {Action.EXCLUDE, Action.PIN}))
-def test_the_command_that_is_told_works_in_any_shell(
+def test_suggested_decision_command_works_in_a_posix_shell(
     control_plane: ControlPlane, namespace: str, action: Action, tmp_path: Path
 ) -> None:
     environment = {"PATH": f"{control_plane.binaries}:/bin:/usr/bin", "KUBECONFIG": str(control_plane.kubeconfig)}
@@ -97,7 +97,7 @@ def test_the_command_that_is_told_works_in_any_shell(
     assert shown == action.value
 
 
-async def test_the_operator_answers_a_decision_that_comes_too_late(
+async def test_operator_refuses_an_outdated_decision_and_records_the_answer(
     gateway: Gateway,
     operator_kubeconfig: Path,
     control_plane: ControlPlane,

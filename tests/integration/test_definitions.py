@@ -1,4 +1,4 @@
-"""Definitions that come late, are old, are cut down or taken away under the operator, on an API server of its own."""
+"""Tests the operator with CRDs that are late, outdated, missing fields or deleted. It uses a separate API server."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ async def gateway(plane: ControlPlane) -> AsyncIterator[Gateway]:
 
 @dataclass
 class Ground:
-    """An API server, the operator on it, and all that the operator asks."""
+    """An API server, an operator, and the proxy that records the operator's requests."""
 
     plane: ControlPlane
     process: OperatorProcess
@@ -51,7 +51,7 @@ class Ground:
         install(self.plane, *definitions)
 
     async def says(self) -> Raw:
-        """What the operator says of whether it is ready."""
+        """Return the operator's `/readyz` response, or an empty dict if it is unreachable."""
         async with plain_client() as client:
             try:
                 answer = await client.get(f"http://127.0.0.1:{self.process.health_port}/readyz")
@@ -77,7 +77,7 @@ class Ground:
             assert (await client.get(f"http://127.0.0.1:{self.process.health_port}/healthz")).status_code == 200
 
     async def told(self, namespace: str, reason: str) -> str:
-        """The note of the one event with this reason."""
+        """Wait for the only event with this reason, and return its note."""
 
         async def probe() -> list[str]:
             listed = self.plane.kubectl("get", "events.events.k8s.io", "--namespace", namespace, "-o", "json")
@@ -111,7 +111,7 @@ def install(plane: ControlPlane, *definitions: Raw) -> None:
 
 
 def without(path: str) -> Raw:
-    """The networks' definition without a field of the status."""
+    """Return the CCFNetwork CRD without one status field."""
     made = crd.definition()
     [version] = made["spec"]["versions"]
     place = version["schema"]["openAPIV3Schema"]
@@ -132,7 +132,7 @@ async def create(plane: ControlPlane, namespace: str) -> None:
 
 @pytest.fixture
 def none(alone: None, plane: ControlPlane) -> None:
-    """No definitions, and so no networks."""
+    """Delete the CRDs, and with them all networks."""
     plane.kubectl("delete", "crd", *KINDS, "--ignore-not-found")
 
 
@@ -143,14 +143,14 @@ def all_kinds(plane: ControlPlane) -> None:
 
 @pytest.fixture
 def alone(all_kinds: None, plane: ControlPlane) -> None:
-    """No networks of other tests: nobody is left who would let them go."""
+    """Remove the finalizers from other tests' networks, because no operator is left to remove them."""
     listed = plane.kubectl("get", "ccf", "--all-namespaces", "-o", "json")
     for network in json.loads(listed.stdout)["items"]:
         name, place = network["metadata"]["name"], f"--namespace={network['metadata']['namespace']}"
         plane.kubectl("patch", "ccf", name, place, "--type=merge", "-p", '{"metadata": {"finalizers": null}}')
 
 
-async def test_definitions_that_come_late_are_taken_up(
+async def test_operator_becomes_ready_when_the_crds_are_installed_late(
     none: None, ground: Ground, gateway: Gateway, namespace: str
 ) -> None:
     await ground.not_ready(NETWORKS)
@@ -169,7 +169,7 @@ async def test_definitions_that_come_late_are_taken_up(
 
 
 @pytest.mark.quick
-async def test_nothing_is_done_on_an_old_definition_and_the_field_is_named(
+async def test_outdated_crd_pauses_the_operator_and_the_missing_field_is_named(
     all_kinds: None, plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
 ) -> None:
     install(plane, without("status.counters.nextNode"))
@@ -188,7 +188,7 @@ async def test_nothing_is_done_on_an_old_definition_and_the_field_is_named(
 
 
 @pytest.mark.parametrize("field", [pytest.param("status.nodes", marks=pytest.mark.extended), "status.nodes[].podUid"])
-async def test_a_definition_cut_down_under_a_running_operator_stops_it_and_costs_nothing(
+async def test_removing_a_crd_field_pauses_a_running_operator_without_losing_nodes(
     all_kinds: None, ground: Ground, gateway: Gateway, namespace: str, field: str
 ) -> None:
     await ground.ready()
@@ -219,7 +219,7 @@ async def test_a_definition_cut_down_under_a_running_operator_stops_it_and_costs
     assert still["metadata"]["uid"] == pod["metadata"]["uid"]
 
 
-async def test_definitions_taken_away_are_survived(
+async def test_operator_continues_after_the_crds_are_deleted_and_reinstalled(
     alone: None, ground: Ground, gateway: Gateway, namespace: str
 ) -> None:
     await ground.ready()
@@ -248,7 +248,7 @@ def _nodes(network: Raw) -> list[str]:
 
 
 async def trigger_pass(plane: ControlPlane, namespace: str, word: str) -> None:
-    """Wake the operator for nothing."""
+    """Trigger a reconcile by changing an annotation that has no meaning."""
     done = await asyncio.to_thread(
         plane.kubectl, "annotate", "ccf", "bank", f"looked={word}", "--overwrite", "--namespace", namespace
     )

@@ -1,4 +1,4 @@
-"""Taking networks down when something is in the way: no finalizer of ours may hold anything for ever."""
+"""Tests deleting networks under difficult conditions. The operator's finalizers must never block it permanently."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from integration.world.world import World
 
 
 @pytest.mark.extended
-async def test_a_pod_whose_end_nobody_can_tell_holds_no_network(world: World) -> None:
-    """A machine has lost power: its pod is waited for until Kubernetes says that the machine is not ready."""
+async def test_pod_on_an_unreachable_kubernetes_node_does_not_block_network_deletion(world: World) -> None:
+    """After a power failure, the operator waits for the pod until its Kubernetes node is reported as not ready."""
     await world.operator()
     await world.open()
     [mute, *others] = [one["name"] for one in world.watch.nodes(serving=True)]
@@ -30,7 +30,7 @@ async def test_a_pod_whose_end_nobody_can_tell_holds_no_network(world: World) ->
 
 
 @pytest.mark.quick
-async def test_a_network_deleted_in_the_middle_of_a_recovery_goes(world: World) -> None:
+async def test_network_deleted_during_a_recovery_is_removed_and_keeps_its_pvcs(world: World) -> None:
     await world.operator()
     await world.open()
     world.kubelet.kill(*world.majority())
@@ -46,7 +46,7 @@ async def test_a_network_deleted_in_the_middle_of_a_recovery_goes(world: World) 
 
 
 @pytest.mark.extended
-async def test_another_s_finalizer_is_left_alone_and_holds_only_what_it_is_on(world: World) -> None:
+async def test_foreign_pod_finalizer_is_kept_and_does_not_block_network_deletion(world: World) -> None:
     await world.operator()
     await world.open()
     name = next(iter(world.watch.pods))
@@ -62,10 +62,10 @@ async def test_another_s_finalizer_is_left_alone_and_holds_only_what_it_is_on(wo
 
 
 @pytest.mark.extended
-async def test_pods_are_let_go_when_somebody_took_the_network_s_finalizer_off(world: World) -> None:
-    """Then no loop is there for them any more; garbage collection deletes them, and we must not hold them.
+async def test_pods_are_released_after_the_network_is_deleted_without_its_finalizer(world: World) -> None:
+    """The pods then have no reconcile loop, but their finalizers must not block garbage collection.
 
-    The operator puts its finalizer on again: it comes too late for that.
+    The test delays the operator's attempt to add the network's finalizer again.
     """
     may_write = asyncio.Event()
     may_write.set()
@@ -88,7 +88,7 @@ async def test_pods_are_let_go_when_somebody_took_the_network_s_finalizer_off(wo
 
 
 @pytest.mark.extended
-async def test_pods_are_let_go_when_that_happened_while_no_operator_was_there(world: World) -> None:
+async def test_pods_are_released_if_the_network_was_force_deleted_while_the_operator_was_down(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await operator.kill()
@@ -103,7 +103,7 @@ async def test_pods_are_let_go_when_that_happened_while_no_operator_was_there(wo
 
 
 async def _held(world: World) -> list[str]:
-    """Pods that our finalizer still holds; asked of the API server, for of pods the watch may be late."""
+    """Return the pods that still have the operator's finalizer. Query the API server, because the watch may lag."""
     pods = (await world.api.get(f"/api/v1/namespaces/{world.namespace}/pods"))["items"]
     return [
         pod["metadata"]["name"] for pod in pods if labels.POD_FINALIZER in (pod["metadata"].get("finalizers") or [])

@@ -57,7 +57,7 @@ async def change_suffix(world: World, suffix: str) -> str:
 
 
 @pytest.mark.extended
-async def test_a_wrong_suffix_costs_no_quorum_and_the_right_one_replaces_the_node(
+async def test_wrong_dns_suffix_keeps_quorum_and_the_corrected_suffix_replaces_the_node(
     records: dict[str, str], world: World, grant: Grant
 ) -> None:
     grant()

@@ -30,7 +30,9 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
-async def test_the_page(governed: World, terminal: Terminal) -> None:
+async def test_documented_commands_drain_a_host_with_and_without_an_operator_member(
+    governed: World, terminal: Terminal
+) -> None:
     world, page = governed, Reading("operate/drain-nodes.md", __file__)
 
     async def run(text: str) -> str:

@@ -1,4 +1,4 @@
-"""What somebody else does to objects that the operator has applied is undone at once."""
+"""The operator immediately reverts external changes to the objects that it has applied."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from integration.world.proxy import Call
 from integration.world.world import World
 
 AT_ONCE = 30.0
-"""Seconds: far less than until the next pass that nothing has woken."""
+"""A timeout in seconds that is much shorter than the interval between periodic reconciles."""
 
 
 @pytest.mark.quick
-async def test_what_others_change_or_delete_is_as_it_was(world: World) -> None:
+async def test_changed_service_and_deleted_disruption_budget_are_restored(world: World) -> None:
     await world.operator()
     await world.open(nodes=1)
     services = f"/api/v1/namespaces/{world.namespace}/services"
@@ -34,7 +34,7 @@ async def test_what_others_change_or_delete_is_as_it_was(world: World) -> None:
     await becomes(world, budgets, budget["metadata"]["name"], lambda found: found["metadata"]["uid"] != uid)
 
 
-async def test_what_is_deleted_before_the_operator_hears_that_it_was_applied_comes_back(world: World) -> None:
+async def test_service_deleted_before_the_apply_response_arrives_is_recreated(world: World) -> None:
     services, deleted = f"/api/v1/namespaces/{world.namespace}/services", asyncio.Event()
 
     async def delete_once(call: Call) -> None:
@@ -51,7 +51,7 @@ async def test_what_is_deleted_before_the_operator_hears_that_it_was_applied_com
 
 
 async def becomes(world: World, collection: str, name: str, wanted: Callable[[Raw], bool]) -> None:
-    """Until an object is as it should be."""
+    """Wait until an object satisfies `wanted`."""
     async with asyncio.timeout(AT_ONCE), aclosing(world.api.watch(collection)) as changes:
         async for change in changes:
             if any(wanted(raw) for raw in change.items if raw["metadata"]["name"] == name):

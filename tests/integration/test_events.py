@@ -1,4 +1,4 @@
-"""Events that the API server does not take."""
+"""Tests events that the API server refuses."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ EVENTS = [
 
 
 @pytest.mark.parametrize(("status", "asked"), [(503, [1, 3]), (403, [3, 0])], ids=["for now", "for good"])
-async def test_events_that_are_refused_hold_nothing_up(
+async def test_refused_events_are_retried_only_if_the_error_is_temporary(
     control_plane: ControlPlane,
     namespace: str,
     tmp_path: Path,

@@ -31,7 +31,7 @@ def condition(watch: NetworkWatch, kind: str) -> dict[str, Any]:
 
 
 async def storage_class(world: World, *, expands: bool) -> str:
-    """A storage class of the test's own; the machines make a volume for any claim."""
+    """Create a StorageClass for this test. The simulated kubelets provision a volume for any PVC."""
     name = f"disks-{world.namespace}"
     made = {"metadata": {"name": name}, "provisioner": "test.example/disks", "allowVolumeExpansion": expands}
     await world.api.ask("POST", "/apis/storage.k8s.io/v1/storageclasses", made)
@@ -40,7 +40,7 @@ async def storage_class(world: World, *, expands: bool) -> str:
 
 @asynccontextmanager
 async def growing_volumes(world: World) -> AsyncIterator[None]:
-    """Volumes get the size that their claims ask for, as by a storage driver."""
+    """Expand each volume to the size that its PVC requests, as a storage driver does."""
     path = f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims"
 
     async def grow() -> None:
@@ -61,7 +61,7 @@ async def growing_volumes(world: World) -> AsyncIterator[None]:
             await driver
 
 
-async def test_the_page(world: World, terminal: Terminal) -> None:
+async def test_documented_commands_expand_the_volumes(world: World, terminal: Terminal) -> None:
     page = Reading("operate/expand-volumes.md", __file__)
 
     async def follow(section: str) -> str:

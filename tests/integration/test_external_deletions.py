@@ -1,4 +1,4 @@
-"""What is deleted underneath a network, with the controllers that take it away: nothing goes by a step of ours."""
+"""Tests deleting objects that a network depends on, with the real controllers. No operator action may lose data."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from required_actions import required
 pytestmark = pytest.mark.usefixtures("controllers")
 
 
-async def test_claims_deleted_in_use_take_no_ledger_along_and_the_network_comes_back_by_what_is_said(
+async def test_deleting_pvcs_in_use_keeps_the_ledgers_and_the_next_steps_recover_the_network(
     world: World,
 ) -> None:
     world.kubelet.reclaim_policy = "Delete"
@@ -49,8 +49,8 @@ async def test_claims_deleted_in_use_take_no_ledger_along_and_the_network_comes_
 
 
 @pytest.mark.extended
-async def test_a_namespace_goes_with_a_running_network_in_it_and_rights_in_it_alone(world: World) -> None:
-    """With it go the operator's rights in it; they stay as long as they are needed."""
+async def test_namespace_with_a_running_network_is_deleted_with_only_namespaced_permissions(world: World) -> None:
+    """The deletion includes the operator's RBAC permissions, which stay for as long as it needs them."""
     await world.operator()
     await world.open()
 
@@ -61,7 +61,7 @@ async def test_a_namespace_goes_with_a_running_network_in_it_and_rights_in_it_al
 
 
 @pytest.mark.extended
-async def test_rights_that_are_taken_away_go_at_once(world: World) -> None:
+async def test_deletion_of_the_operator_role_binding_is_not_blocked(world: World) -> None:
     operator = await world.operator()
     await operator.at_rest()  # a watch that began later would be forbidden
     bindings = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{world.namespace}/rolebindings"
@@ -98,7 +98,7 @@ def recoverable(watch: NetworkWatch) -> tuple[str, str]:
 
 
 async def bound(world: World) -> dict[str, str]:
-    """The PersistentVolumes of the claims that there are."""
+    """Return the PersistentVolume name of each existing PVC."""
     claims = await world.api.get(f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims")
     return {one["metadata"]["name"]: one["spec"].get("volumeName", "") for one in claims["items"]}
 
@@ -111,7 +111,7 @@ async def ledgers_are_there(world: World, volumes: dict[str, str]) -> bool:
 
 
 @pytest.mark.extended
-async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_and_when_it_is_gone(
+async def test_deleted_persistent_volume_is_reported_as_terminating_and_then_as_missing(
     world: World,
 ) -> None:
     await world.operator()
@@ -139,7 +139,7 @@ async def test_a_volume_that_is_deleted_under_its_claim_is_told_while_it_goes_an
 
 
 @pytest.mark.extended
-async def test_a_machine_whose_node_object_goes_is_told_with_what_runs_there(world: World) -> None:
+async def test_terminating_kubernetes_node_is_reported_with_its_pods(world: World) -> None:
     await world.operator()
     await world.open()
     [pod, *_] = sorted(world.watch.pods)

@@ -77,7 +77,7 @@ async def _uid_of_pod(gateway: Gateway, namespace: str, name: str = "bank-11111-
 
 
 @pytest.mark.quick
-async def test_create_makes_an_object_once_and_leaves_what_exists(gateway: Gateway, namespace: str) -> None:
+async def test_create_does_not_change_an_existing_object(gateway: Gateway, namespace: str) -> None:
     assert await gateway.create(_config_map(namespace, a="1")) == "created"
     assert await gateway.create(_config_map(namespace, a="2")) == "exists"
     found = await gateway.get_config_map(namespace, "bank-1")
@@ -85,7 +85,7 @@ async def test_create_makes_an_object_once_and_leaves_what_exists(gateway: Gatew
     assert found["data"] == {"a": "1"}
 
 
-async def test_of_many_creates_at_once_one_makes_the_object(gateway: Gateway, namespace: str) -> None:
+async def test_only_one_of_several_concurrent_creates_creates_the_object(gateway: Gateway, namespace: str) -> None:
     results = await asyncio.gather(*(gateway.create(_pod(namespace)) for _ in range(8)))
     assert sorted(results) == ["created"] + ["exists"] * 7
 
@@ -98,14 +98,14 @@ async def test_create_refuses_a_name_that_another_owner_has(gateway: Gateway, na
 
 
 @pytest.mark.quick
-async def test_create_refuses_a_claim_of_an_earlier_network(gateway: Gateway, namespace: str) -> None:
+async def test_create_refuses_a_pvc_of_an_earlier_network(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_claim(namespace, OTHER_UID))
     with pytest.raises(NameTaken):
         await gateway.create(_claim(namespace, UID))
     assert await gateway.create(_claim(namespace, OTHER_UID)) == "exists"
 
 
-async def test_create_of_an_object_the_server_does_not_accept_says_so(gateway: Gateway, namespace: str) -> None:
+async def test_create_raises_invalid_if_the_api_server_rejects_the_object(gateway: Gateway, namespace: str) -> None:
     pod = _pod(namespace)
     pod["spec"]["containers"] = []
     with pytest.raises(Invalid, match="containers"):
@@ -121,7 +121,7 @@ async def test_apply_again_keeps_the_resource_version(gateway: Gateway, namespac
 
 
 @pytest.mark.quick
-async def test_apply_takes_nothing_back_that_was_written_since_it_was_confirmed(
+async def test_apply_raises_conflict_instead_of_overwriting_a_concurrent_write(
     gateway: Gateway, namespace: str
 ) -> None:
     await gateway.apply(_config_map(namespace, a="1"), _network(namespace))
@@ -137,7 +137,7 @@ async def test_apply_takes_nothing_back_that_was_written_since_it_was_confirmed(
     assert found["data"] == {"a": "3"}
 
 
-async def test_apply_writes_nothing_that_is_not_confirmed(gateway: Gateway, namespace: str) -> None:
+async def test_apply_writes_nothing_if_the_confirmation_fails(gateway: Gateway, namespace: str) -> None:
     async def refuse() -> None:
         raise Conflict("not wanted any more")
 
@@ -157,7 +157,7 @@ async def test_apply_refuses_a_name_that_another_owner_has(gateway: Gateway, nam
 
 
 @pytest.mark.quick
-async def test_a_pod_is_deleted_by_its_uid_only(gateway: Gateway, namespace: str) -> None:
+async def test_pod_is_deleted_only_if_its_uid_matches(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_pod(namespace))
     assert await gateway.delete_pod(namespace, "bank-11111-0", OTHER_UID) is Outcome.REPLACED
     uid = await _uid_of_pod(gateway, namespace)
@@ -166,7 +166,9 @@ async def test_a_pod_is_deleted_by_its_uid_only(gateway: Gateway, namespace: str
 
 
 @pytest.mark.quick
-async def test_a_finalizer_keeps_the_pod_until_it_is_removed_and_others_stay(gateway: Gateway, namespace: str) -> None:
+async def test_removing_a_pod_finalizer_checks_the_uid_and_keeps_other_finalizers(
+    gateway: Gateway, namespace: str
+) -> None:
     await gateway.create(_pod(namespace, finalizers=("example.com/first", labels.POD_FINALIZER)))
     uid = await _uid_of_pod(gateway, namespace)
     await gateway.delete_pod(namespace, "bank-11111-0", uid, grace_seconds=0)
@@ -197,7 +199,7 @@ async def test_labels_are_set_and_removed_by_uid(gateway: Gateway, namespace: st
 
 
 @pytest.mark.quick
-async def test_a_claim_is_annotated_by_uid_and_at_the_version_that_was_seen(gateway: Gateway, namespace: str) -> None:
+async def test_pvc_is_annotated_only_if_its_uid_and_resource_version_match(gateway: Gateway, namespace: str) -> None:
     await gateway.create(_claim(namespace))
     claim = await gateway.get_claim(namespace, "bank-ledger-0")
     assert claim is not None
@@ -211,7 +213,7 @@ async def test_a_claim_is_annotated_by_uid_and_at_the_version_that_was_seen(gate
         await gateway.annotate_claim(namespace, "bank-ledger-0", uid, version, {"a": "2"})
 
 
-async def test_lists_hold_what_bears_the_networks_label(gateway: Gateway, namespace: str) -> None:
+async def test_lists_return_only_objects_with_the_network_label(gateway: Gateway, namespace: str) -> None:
     foreign = _pod(namespace, "stranger")
     foreign["metadata"]["labels"] = {}
     await gateway.create(_pod(namespace))
@@ -244,7 +246,7 @@ async def test_a_status_is_written_only_at_the_version_that_was_read(
         await gateway.replace_status(namespace, "mint", newer, {"phase": "Running"})
 
 
-async def test_the_same_status_again_keeps_the_resource_version(
+async def test_writing_an_unchanged_status_keeps_the_resource_version(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     created = create_network(minimal())
@@ -257,7 +259,7 @@ async def test_the_same_status_again_keeps_the_resource_version(
     assert second["metadata"]["resourceVersion"] == first["metadata"]["resourceVersion"]
 
 
-async def test_the_networks_finalizer_is_put_on_and_taken_off(
+async def test_network_finalizer_is_added_once_and_its_removal_completes_the_deletion(
     gateway: Gateway, control_plane: ControlPlane, namespace: str, create_network: Create
 ) -> None:
     uid = create_network(minimal())["metadata"]["uid"]
@@ -287,7 +289,7 @@ async def test_an_event_with_a_key_is_published_once(
     assert shown.count("WinnerChosen") == 1
 
 
-async def test_machines_that_do_not_exist_are_missing_in_the_answer(
+async def test_lookups_omit_kubernetes_nodes_and_volumes_that_do_not_exist(
     gateway: Gateway, control_plane: ControlPlane, namespace: str
 ) -> None:
     name = f"machine-of-{namespace}"
@@ -306,7 +308,7 @@ def kubeconfig_of_nobody(control_plane: ControlPlane, tmp_path: Path) -> Path:
     return path
 
 
-async def test_an_api_server_that_is_away_is_unavailable(kubeconfig_of_nobody: Path) -> None:
+async def test_unreachable_api_server_raises_unavailable(kubeconfig_of_nobody: Path) -> None:
     async with await Gateway.connect(str(kubeconfig_of_nobody), call_timeout=2.0) as gateway:
         with pytest.raises(Unavailable):
             await gateway.get_pod("default", "x")

@@ -15,7 +15,9 @@ from terminal import Terminal
 from unit.domain.health_cases import CASES, object_of
 
 
-async def test_the_page(control_plane: ControlPlane, gateway: Gateway, namespace: str, terminal: Terminal) -> None:
+async def test_documented_commands_configure_argo_cd_and_wait_for_the_network(
+    control_plane: ControlPlane, gateway: Gateway, namespace: str, terminal: Terminal
+) -> None:
     page = Reading("operate/gitops.md", __file__)
 
     terminal.run(

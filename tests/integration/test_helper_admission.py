@@ -155,7 +155,7 @@ async def test_a_helper_pod_never_has_a_higher_priority_than_a_node(place) -> No
         ({"runtimeClassName": "absent"}, "RuntimeClassMissing"),
     ],
 )
-async def test_refusals_have_their_own_reasons(place, pods, reason) -> None:
+async def test_each_admission_refusal_maps_to_its_obstacle_reason(place, pods, reason) -> None:
     place.limit({"type": "Container", "min": {"cpu": "5m"}, "max": {"cpu": 1}, "maxLimitRequestRatio": {"cpu": 10}})
     with pytest.raises(KubeError) as refused:
         await place.add_helper(**pods)

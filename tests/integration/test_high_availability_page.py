@@ -21,7 +21,7 @@ from pages import Reading
 from terminal import Terminal
 
 RELEASE = "ccf-operator"
-"""Namespace of the operator on the page."""
+"""The operator's namespace in the documented commands."""
 
 
 async def test_networks_are_split_between_two_operators(
@@ -40,7 +40,7 @@ async def test_networks_are_split_between_two_operators(
     with ExitStack() as running:
 
         def start_deployed() -> list[OperatorProcess]:
-            """One pod of each Deployment, as a kubelet would."""
+            """Start one operator process for each Deployment, as a kubelet would start its pod."""
             found = json.loads(terminal.run(f"kubectl get deployments --namespace {RELEASE} --output json"))["items"]
             return [
                 running.enter_context(operator(kubeconfig, namespace, tmp_path / f"{name}.log", **variables))
@@ -85,13 +85,13 @@ async def test_networks_are_split_between_two_operators(
 
 
 def names_in_each_shard(namespace: str, prefix: str) -> list[str]:
-    """Names of two networks that two operators share."""
+    """Return one network name for each of two shards."""
     names = [f"{prefix}-{number}" for number in range(50)]
     return [next(name for name in names if Shard(index, 2).has(namespace, name)) for index in range(2)]
 
 
 def environment(deployment: dict[str, Any]) -> dict[str, str]:
-    """What the container of one of its pods is told."""
+    """Return the environment variables of the container in one of the Deployment's pods."""
     [container] = deployment["spec"]["template"]["spec"]["containers"]
     variables = {one["name"]: one["value"] for one in container["env"] if "value" in one}
     return {**variables, "POD_NAMESPACE": RELEASE, "POD_NAME": f"{deployment['metadata']['name']}-pod"}

@@ -24,7 +24,7 @@ PIN = "5678"
 
 @dataclass(frozen=True, repr=False)
 class MemberWithHsm(GeneratedMember):
-    """A member of whom only the certificate and the public encryption key are known."""
+    """A member whose private keys are not available to the test."""
 
     encryption_public_key: str = ""
 
@@ -62,7 +62,7 @@ def workstation(personal_environment: dict[str, str], tmp_path: Path) -> Iterato
 
 
 @pytest.mark.runs_ccf
-async def test_the_page(
+async def test_documented_commands_open_and_recover_a_network_with_hsm_keys(
     workstation: Workstation,
     control_plane: ControlPlane,
     operator_kubeconfig: Path,

@@ -1,4 +1,4 @@
-"""A network whose spec does not say which version of CCF is in its image: the image itself tells."""
+"""Tests networks without `spec.ccfVersion`, for which the operator reads the version from the image."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from required_actions import required
 
 
 @pytest.mark.extended
-async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovered(world: World) -> None:
+async def test_ccf_7_0_field_in_the_spec_does_not_block_the_recovery_of_a_6_0_network(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:6.0.28")
     await world.write()
@@ -23,7 +23,7 @@ async def test_a_field_of_7_0_does_not_keep_a_network_of_6_0_from_being_recovere
 
 
 @pytest.mark.quick
-async def test_an_older_release_recovers_no_ledger_until_somebody_allows_it(world: World) -> None:
+async def test_older_ccf_image_is_not_used_even_for_recovery_until_downgrades_are_allowed(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.24")
     await world.write()

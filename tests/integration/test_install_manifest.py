@@ -25,7 +25,7 @@ def test_the_committed_objects_match_the_chart(binaries) -> None:
     assert install_manifest.RENDERED.read_text() == rendered, "run: make install-manifest"
 
 
-def test_it_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(binaries, tmp_path, monkeypatch) -> None:
+def test_manifest_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(binaries, tmp_path, monkeypatch) -> None:
     with running(binaries, tmp_path, OPERATOR_USER) as cluster:
         monkeypatch.setenv("KUBECONFIG", str(cluster.kubeconfig))
         monkeypatch.setenv("PATH", str(binaries))

@@ -92,7 +92,7 @@ async def test_services_on_an_ipv4_cluster_do_not_change(control_plane, network)
             await gateway._delete("v1", "Service", "default", one["metadata"]["name"], None, None)
 
 
-async def test_an_ipv6_only_cluster_has_its_own_reason(binaries, tmp_path, network):
+async def test_ipv6_only_cluster_is_reported_as_ipv4_unavailable(binaries, tmp_path, network):
     with running(binaries, tmp_path, "unused", IPV6_RANGE) as api:
         async with await Gateway.connect(str(api.kubeconfig)) as gateway:
             for already_exist in (False, True):

@@ -1,4 +1,4 @@
-"""kstatus itself, as Flux uses it, on networks of every phase."""
+"""Runs the real kstatus library, as Flux does, on networks in every phase."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ def kstatus() -> Path:
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
-def test_every_phase(kstatus: Path, case: Case) -> None:
+def test_each_phase_has_the_expected_kstatus(kstatus: Path, case: Case) -> None:
     of = object_of(case)
     assert judge(kstatus, of) == case.kstatus, of["status"].get("reason")
 
 
-def test_an_object_without_any_status_would_be_taken_for_finished(kstatus: Path) -> None:
-    """Why the CRD gives every new object an observedGeneration that cannot be true."""
+def test_kstatus_treats_an_empty_status_as_current(kstatus: Path) -> None:
+    """This is why the CRD gives each new object an impossible default observedGeneration."""
     assert judge(kstatus, object_of(CASES[0]) | {"status": {}}) == "Current"
 
 
-async def test_a_network_that_nobody_has_looked_at_is_in_progress(
+async def test_network_that_was_never_reconciled_is_in_progress(
     kstatus: Path, control_plane: ControlPlane, gateway: Gateway, namespace: str
 ) -> None:
     done = control_plane.kubectl("apply", "--namespace", namespace, "-f", "-", stdin=json.dumps(minimal()))

@@ -1,4 +1,4 @@
-"""Effects that arrive late: another operator has moved on since the pass that they were decided on."""
+"""Tests effects that are applied late, after another operator has changed the state that they were based on."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ CLAIM, POD = "bank-ledger-x-0", "bank-x-0"
 
 @dataclass
 class One:
-    """An operator's look, and what it may still do on the strength of it."""
+    """One operator's observation, and an executor that applies effects based on it."""
 
     executor: Executor
     raw: Raw
@@ -81,7 +81,7 @@ def service(certificate: str, nodes: list[str]) -> NetworkStatus:
 
 
 @pytest.mark.quick
-async def test_what_is_published_of_the_service_is_never_taken_back(
+async def test_stale_operator_cannot_revert_the_service_identity_or_the_disruption_budget(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     create_network(minimal())
@@ -102,7 +102,7 @@ async def test_what_is_published_of_the_service_is_never_taken_back(
     assert identity["data"]["service_cert.pem"].strip() == "new"
 
 
-async def test_the_budget_of_a_recovery_is_not_taken_away_by_who_has_not_seen_it_begin(
+async def test_stale_operator_cannot_remove_the_disruption_budget_of_a_new_recovery(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     create_network(minimal())
@@ -120,7 +120,9 @@ async def test_the_budget_of_a_recovery_is_not_taken_away_by_who_has_not_seen_it
     assert await gateway.find("policy/v1", "PodDisruptionBudget", namespace, "bank-recovery") is not None
 
 
-async def test_the_budget_of_a_recovery_goes_with_it(gateway: Gateway, namespace: str, create_network: Create) -> None:
+async def test_recovery_disruption_budget_is_removed_after_the_recovery(
+    gateway: Gateway, namespace: str, create_network: Create
+) -> None:
     create_network(minimal())
     running = service("old", ["a"])
     await write(gateway, namespace, running.model_copy(update={"attempt": ATTEMPT}))
@@ -136,7 +138,7 @@ async def test_the_budget_of_a_recovery_goes_with_it(gateway: Gateway, namespace
 
 
 @pytest.mark.quick
-async def test_what_a_claim_says_of_its_ledger_is_never_taken_back(
+async def test_stale_operator_cannot_revert_the_ledger_annotation_of_a_pvc(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     network = create_network(minimal())
@@ -162,7 +164,7 @@ async def test_what_a_claim_says_of_its_ledger_is_never_taken_back(
     ],
     ids=["DeletePod", "ReleasePod", "LabelPod"],
 )
-async def test_another_pod_of_the_name_is_left_alone(
+async def test_late_effect_does_not_change_a_new_pod_with_the_same_name(
     gateway: Gateway, namespace: str, create_network: Create, effect_on: Callable[[str], Effect]
 ) -> None:
     network = create_network(minimal())

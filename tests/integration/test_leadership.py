@@ -1,4 +1,4 @@
-"""Several operators, of which one looks after the networks: with the rights that the chart gives them."""
+"""Tests leader election between several operators that have the chart's RBAC permissions."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from integration.operator_process import OperatorProcess, operator
 from integration.plain_http import plain_client
 
 LEASE = "ccf-operator-leader"
-"""As the chart names it."""
+"""The name of the Lease in the chart."""
 
 Start = Callable[[str], OperatorProcess]
 
@@ -38,10 +38,10 @@ Start = Callable[[str], OperatorProcess]
 def start(
     helm: Helm, control_plane: ControlPlane, operator_kubeconfig: Path, namespace: str, tmp_path: Path
 ) -> Iterator[Start]:
-    """Starts an operator as a pod of this name of a chart with two replicas. There is no Lease before the first."""
+    """A function that starts an operator as the named pod of a chart with two replicas. No Lease exists at first."""
     arguments = ("--namespace", OPERATOR_NAMESPACE, "--set", "replicas=2", "--show-only", "templates/leadership.yaml")
     objects = helm("template", "ccf-operator", str(CHART), *arguments)
-    control_plane.kubectl("create", "namespace", OPERATOR_NAMESPACE)  # it may be there
+    control_plane.kubectl("create", "namespace", OPERATOR_NAMESPACE)  # it may already exist
     applied = control_plane.kubectl("apply", "-f", "-", stdin=objects)
     assert applied.returncode == 0, applied.stderr
     control_plane.kubectl("delete", "lease", LEASE, "--namespace", OPERATOR_NAMESPACE, "--ignore-not-found")
@@ -55,7 +55,7 @@ def start(
 
 
 async def leads(one: OperatorProcess) -> bool | None:
-    """Whether it says so; None while it does not answer."""
+    """Return whether the operator reports that it is the leader, or None if it does not respond."""
     async with plain_client() as client:
         try:
             text = (await client.get(f"http://127.0.0.1:{one.health_port}/metrics")).text
@@ -66,11 +66,11 @@ async def leads(one: OperatorProcess) -> bool | None:
 
 
 async def stands_by(one: OperatorProcess) -> bool:
-    """Whether it says that it does not lead."""
+    """Return whether the operator reports that it is not the leader."""
     return await leads(one) is False
 
 
-async def test_another_goes_on_when_the_one_that_leads_has_ended(
+async def test_standby_operator_takes_over_when_the_leader_is_killed_or_stopped(
     start: Start,
     gateway: Gateway,
     namespace: str,

@@ -1,4 +1,4 @@
-"""Networks that cannot start, beside one that is lost and recovered: they may cost it nothing."""
+"""Networks that cannot start must not delay the recovery of another network."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ BROKEN = 60
 
 
 class Load:
-    """How many requests are under way at once, and how many of them are about networks that cannot start."""
+    """Counts concurrent requests, both in total and for the networks that cannot start."""
 
     def __init__(self) -> None:
         self.most: Counter[str] = Counter()
@@ -27,7 +27,7 @@ class Load:
             for kind in self._kinds(call):
                 self._now[kind] += 1
                 self.most[kind] = max(self.most[kind], self._now[kind])
-            await asyncio.sleep(0.02)  # an API server that has other work, too
+            await asyncio.sleep(0.02)  # simulates a busy API server
 
     async def ends(self, call: Call) -> None:
         if not call.watches:
@@ -38,7 +38,7 @@ class Load:
 
 
 @pytest.mark.extended
-async def test_networks_that_cannot_start_do_not_starve_one_that_is_recovered(world: World) -> None:
+async def test_networks_that_cannot_start_do_not_starve_a_recovery(world: World) -> None:
     load = Load()
     collection = world.path.rpartition("/")[0]
     for number in range(BROKEN):

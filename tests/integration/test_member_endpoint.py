@@ -14,7 +14,7 @@ BALANCER = {
 }
 
 
-async def test_services_follow_the_spec_and_keep_what_others_own(world: World) -> None:
+async def test_services_follow_the_spec_and_keep_fields_that_other_controllers_own(world: World) -> None:
     path = f"/api/v1/namespaces/{world.namespace}/services"
     both = ("bank", "bank-governance")
 

@@ -25,7 +25,7 @@ THRESHOLD = {"actions": [{"name": "set_recovery_threshold", "args": {"recovery_t
 
 @dataclass
 class Members:
-    """Alice at her terminal, and bob, who gives the same commands in the same directory with files of his own."""
+    """Runs commands as alice or bob. They share a terminal and a directory, but have their own key files."""
 
     terminal: Terminal
 
@@ -64,7 +64,7 @@ async def world(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> AsyncIterator[World]:
-    """A network of alice and bob, which waits for them."""
+    """A network that waits for its members, alice and bob, to open it."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
     people = [generate_member("alice"), generate_member("bob")]
     async with living(control_plane, namespace, tmp_path, people) as world:
@@ -91,7 +91,7 @@ def _write_keys(one: GeneratedMember, directory: Path) -> None:
     (directory / f"{one.name}_enc_privk.pem").write_text(one.encryption_key_pem or "")
 
 
-async def test_the_page(world: World, members: Members) -> None:
+async def test_documented_member_commands_open_recover_and_govern_a_network(world: World, members: Members) -> None:
     page = Reading("operate/member-tasks.md", __file__)
 
     [begin] = page.section("Prerequisites")
@@ -134,8 +134,8 @@ async def test_the_page(world: World, members: Members) -> None:
     page.finish()
 
 
-async def test_the_page_about_certificates(world: World, members: Members) -> None:
-    """The renewed certificate reaches clients, and nodes that join afterwards; others' labels stay."""
+async def test_documented_commands_renew_the_certificates(world: World, members: Members) -> None:
+    """Clients and later joiners get the renewed certificate. Labels that users added are kept."""
     page = Reading("operate/renew-certificates.md", __file__)
     await members.alice("export CCF_MEMBER_CERT=alice_cert.pem CCF_MEMBER_KEY=alice_privk.pem")
     await members.both("kubectl ccf ack bank")

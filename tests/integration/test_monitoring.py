@@ -55,7 +55,7 @@ CAUSES = {
     "CCFDiskSlow": (f'ccf_network_durability{{{BANK},reason="SlowDisk"}}', "0x9 1x89 0x30"),
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
-"""For the alerts that no recovery brings: a series, and its values by the minute; amiss from the 10th to the 100th."""
+"""A series and its value in each minute, for alerts that no recovery triggers. Faults last from minute 10 to 100."""
 PANELS_OF_A_RECOVERY = {"Step", "Time waiting for members", "Candidates"}
 PANELS_OF_THE_OPERATOR = {
     "Leader",
@@ -68,7 +68,7 @@ PANELS_OF_THE_OPERATOR = {
 
 @pytest.fixture(scope="module")
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Where `prometheus`, `promtool` and `prometheus-alertmanager` are."""
+    """The directory with `prometheus`, `promtool` and `prometheus-alertmanager`."""
     return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"
 
 
@@ -91,7 +91,7 @@ def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() 
     for rule in (rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]):
         selectors = re.findall(r"(\w*_\w+)\b(?![(=])(?:\{(.*?)\})?", rule["expr"])
         assert selectors, rule["alert"]
-        known = {"namespace", "pod"}  # Prometheus adds those of what it scrapes
+        known = {"namespace", "pod"}  # Prometheus adds these labels of the scrape target
         for metric, matchers in selectors:
             wanted = {(name, json.loads(value)) for name, value in re.findall(r"([^=, ]+)=([^,]+)", matchers)}
             found = [one for one in exported if one.name == metric and wanted <= one.labels.items()]
@@ -102,7 +102,7 @@ def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() 
 
 
 class Recording:
-    """What is measured of a simulated network, minute by minute."""
+    """Records the metrics of a simulated network for each minute."""
 
     def __init__(self) -> None:
         self.history = scenarios.opened()
@@ -110,7 +110,7 @@ class Recording:
         self._series: dict[str, list[str]] = {}
 
     def go_on(self, minutes: int) -> int:
-        """Let time pass, and record; the minute it is then."""
+        """Advance the time and record each minute. Return the last recorded minute."""
         for _ in range(minutes):
             self.history.pass_time(MINUTE)
             self.history.settle()
@@ -123,7 +123,7 @@ class Recording:
         return self.minutes - 1
 
     def input_series(self) -> list[dict[str, str]]:
-        """The recording as promtool reads it, with an operator that works all the time."""
+        """Return the recording in promtool's format, with an operator that is always the leader."""
         missing = {name: ["_"] * (self.minutes - len(values)) for name, values in self._series.items()}
         recorded = [{"series": name, "values": " ".join(it + missing[name])} for name, it in self._series.items()]
         return [*recorded, {"series": LEADS, "values": f"1x{self.minutes}"}]
@@ -135,7 +135,7 @@ def firing(minute: int, *alerts: str) -> dict[str, Any]:
     return {"expr": expression, "eval_time": f"{minute}m", "exp_samples": samples}
 
 
-def test_alerts_fire_and_resolve_along_a_recovery(programs: Path, tmp_path: Path) -> None:
+def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Path, tmp_path: Path) -> None:
     recording = Recording()
     well = recording.go_on(30)
     scenarios.kill(recording.history)
@@ -227,7 +227,7 @@ def schedule_case(backups, expected, **spec):
     }
 
 
-def test_alerts_for_failing_and_overdue_backups(programs, tmp_path):
+def test_alerts_fire_for_failing_and_overdue_backups(programs, tmp_path):
     failing, overdue = "CCFBackupFailing", "CCFBackupOverdue"
     unverified = [backup(at, verdict="NotRead", verify="None") for at in (12, 13, 14)]
     cases = [
@@ -255,7 +255,7 @@ def agent_case(labels, changes, *expected):
     return {"interval": "1m", "input_series": inputs, "promql_expr_test": list(expected)}
 
 
-def test_the_alerts_of_a_member_agent(programs, helm, tmp_path):
+def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(programs, helm, tmp_path):
     objects = render(helm, {"metrics.prometheusRule.enabled": True})
     rules = tmp_path / "rules.yaml"
     rules.write_text(yaml.safe_dump(objects["PrometheusRule"]["spec"]))
@@ -281,7 +281,7 @@ def test_the_alerts_of_a_member_agent(programs, helm, tmp_path):
 
 
 def impatient_alerts() -> dict[str, Any]:
-    """Our alerts, without the time that what they tell of must last."""
+    """Return the chart's alert rules without their `for` durations."""
     rules: dict[str, Any] = yaml.safe_load(ALERTS.read_text())
     for group in rules["groups"]:
         for rule in group["rules"]:
@@ -306,7 +306,7 @@ def process(command: Sequence[str | Path], log: Path) -> Iterator[None]:
 
 @asynccontextmanager
 async def webhook(notified: dict[str, str]) -> AsyncIterator[str]:
-    """A receiver that keeps what it was told last of each alert, `firing` or `resolved`; its address."""
+    """Run a receiver that records the last status of each alert, `firing` or `resolved`. Yield its URL."""
 
     async def receive(request: web.Request) -> web.Response:
         notified.update({one["labels"]["alertname"]: one["status"] for one in (await request.json())["alerts"]})
@@ -325,7 +325,7 @@ async def webhook(notified: dict[str, str]) -> AsyncIterator[str]:
 
 @contextmanager
 def alertmanager(program: Path, directory: Path, receiver: str) -> Iterator[str]:
-    """An Alertmanager that tells the webhook at `receiver` of every alert without delay; its host and port."""
+    """Run an Alertmanager that immediately sends each alert to the webhook `receiver`. Yield its host and port."""
     address = f"127.0.0.1:{free_port()}"
     configuration = {
         "route": {"receiver": "test", "group_by": ["alertname"], "group_wait": "0s", "group_interval": "200ms"},
@@ -334,7 +334,7 @@ def alertmanager(program: Path, directory: Path, receiver: str) -> Iterator[str]
     (directory / "alertmanager.yaml").write_text(yaml.safe_dump(configuration))
     arguments = [f"--config.file={directory}/alertmanager.yaml", f"--storage.path={directory}/notifications"]
     arguments += [f"--web.listen-address={address}", "--cluster.listen-address="]
-    # Debian's build reads its templates from /usr/share and nowhere else: it alone sees the unpacked ones there.
+    # Debian's build reads templates only from /usr/share, so mount the unpacked ones there for this process.
     unshare = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
     with_templates = ["sh", "-c", 'mount --bind "$0" /usr/share && exec "$@"', str(program.parents[1] / "share")]
     with process([*unshare, *with_templates, program, *arguments], directory / "alertmanager.log"):
@@ -343,7 +343,7 @@ def alertmanager(program: Path, directory: Path, receiver: str) -> Iterator[str]
 
 @contextmanager
 def prometheus(program: Path, directory: Path, targets: Path, *alertmanagers: str) -> Iterator[str]:
-    """A Prometheus with our alerts that scrapes what the file `targets` names; its address."""
+    """Run a Prometheus with the chart's alerts that scrapes the targets in the file `targets`. Yield its URL."""
     address = f"127.0.0.1:{free_port()}"
     found = [{"files": [str(targets)], "refresh_interval": "1s"}]
     scrape = {"job_name": "operator", "honor_labels": True, "file_sd_configs": found}
@@ -356,14 +356,14 @@ def prometheus(program: Path, directory: Path, targets: Path, *alertmanagers: st
     (directory / "alerts.yaml").write_text(yaml.safe_dump(impatient_alerts()))
     (directory / "prometheus.yaml").write_text(yaml.safe_dump(configuration))
     arguments = [f"--config.file={directory}/prometheus.yaml", f"--storage.tsdb.path={directory}/data"]
-    # What is sent before an Alertmanager listens is lost, and would be sent again after a minute.
+    # Alerts that are sent before Alertmanager listens are lost. By default, they are resent only after a minute.
     arguments += [f"--web.listen-address={address}", "--rules.alert.resend-delay=2s"]
     with process([program, *arguments], directory / "prometheus.log"):
         yield f"http://{address}"
 
 
 def dashboard_queries() -> dict[str, list[str]]:
-    """What each panel of the dashboard asks, as Grafana would where everything is chosen."""
+    """Return each dashboard panel's queries, as Grafana sends them if all namespaces and networks are selected."""
     variables = {"$namespace": ".*", "$network": ".*", "$__rate_interval": "10s", "$__range": "1h"}
 
     def put_in(query: str) -> str:
@@ -377,7 +377,7 @@ def dashboard_queries() -> dict[str, list[str]]:
 
 
 async def answer(client: httpx.AsyncClient, path: str, **query: str) -> Any:
-    """What a Prometheus says; None while it starts, and of what it does not understand."""
+    """Return the data of a Prometheus response, or None if it is still starting or rejects the query."""
     try:
         found = await client.get(path, params=query)
     except httpx.TransportError:
@@ -390,7 +390,7 @@ async def result(client: httpx.AsyncClient, query: str) -> Any:
 
 
 def with_room_and_expiry(status: NetworkStatus, now: datetime) -> NetworkStatus:
-    """The status with what the model of a network lacks: how full its volumes are, and when certificates run out."""
+    """Return the status with the fields that the network model lacks: disk usage and certificate expiry."""
     fuller = status.model_copy(deep=True)
     for volume in fuller.volumes:
         volume.check = LedgerCheck(at=now, generation=0, free_bytes=60, size_bytes=80)
@@ -400,7 +400,7 @@ def with_room_and_expiry(status: NetworkStatus, now: datetime) -> NetworkStatus:
 
 
 async def panels_with_numbers(client: httpx.AsyncClient) -> set[str]:
-    """Titles of the panels of which each query gives a number."""
+    """Return the titles of the panels in which every query returns a number."""
 
     async def gives_one(query: str) -> bool:
         return any(one["value"][1] != "NaN" for one in await result(client, query) or [])
@@ -408,7 +408,7 @@ async def panels_with_numbers(client: httpx.AsyncClient) -> set[str]:
     return {title for title, queries in dashboard_queries().items() if all([await gives_one(it) for it in queries])}
 
 
-async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs: Path, tmp_path: Path) -> None:
+async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(programs: Path, tmp_path: Path) -> None:
     history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
     notified: dict[str, str] = {}
@@ -455,7 +455,7 @@ async def test_a_recovery_that_prometheus_scrapes_is_alerted_and_shown(programs:
                 await until_told(panels=dashboard_queries().keys() - PANELS_OF_A_RECOVERY - PANELS_OF_THE_OPERATOR)
 
 
-async def test_a_prometheus_reads_what_the_operator_serves(
+async def test_prometheus_scrapes_the_operator_and_evaluates_the_alerts_and_dashboard_queries(
     programs: Path,
     operator_kubeconfig: Path,
     gateway: Gateway,

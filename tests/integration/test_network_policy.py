@@ -1,4 +1,4 @@
-"""The NetworkPolicy at a real API server: made, changed with the spec, and taken away where it is switched off."""
+"""Tests that the NetworkPolicy is created, follows the spec, and is deleted when disabled, on a real API server."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ OPERATOR = OperatorPods("operators", {"app.kubernetes.io/name": "ccf-operator"})
 
 
 async def apply(gateway: Gateway, namespace: str, operator: OperatorPods | None) -> list[Failure]:
-    """What fails where an operator that has just started asks for the policy."""
+    """Apply the policy as a newly started operator does, and return the failures."""
     raw = await gateway.get_network(namespace, "bank")
     assert raw is not None
     member = OperatorMember(gateway.get_secret)
@@ -35,7 +35,7 @@ async def found(gateway: Gateway, namespace: str) -> dict[str, Any] | None:
 
 
 @pytest.mark.quick
-async def test_it_is_made_with_the_network_as_its_owner_and_removed_where_it_is_switched_off(
+async def test_policy_is_owned_by_the_network_and_is_deleted_when_disabled(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     uid = create_network(minimal())["metadata"]["uid"]
@@ -51,7 +51,7 @@ async def test_it_is_made_with_the_network_as_its_owner_and_removed_where_it_is_
     assert await found(gateway, namespace) is None
 
 
-async def test_switched_off_it_leaves_alone_what_is_not_its_own(
+async def test_disabling_policies_keeps_a_foreign_policy_with_the_same_name(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     create_network(minimal())
@@ -67,7 +67,7 @@ async def test_switched_off_it_leaves_alone_what_is_not_its_own(
     assert await found(gateway, namespace) is not None
 
 
-async def test_clients_are_peers_as_kubernetes_knows_them(
+async def test_clients_in_the_spec_become_ingress_peers_unchanged(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     tellers = {

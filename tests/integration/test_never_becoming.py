@@ -1,4 +1,4 @@
-"""Pods that never become: each wait for one ends, and what a corrected spec would make otherwise is made anew."""
+"""Tests the deadlines for pods that do not finish starting."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def candidates(watch: NetworkWatch) -> list[dict[str, Any]]:
 
 
 @pytest.mark.extended
-async def test_stage_that_reads_beyond_every_deadline_is_waited_for_as_long_as_it_comes_further(
+async def test_stage_container_does_not_time_out_while_it_reports_progress(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The test holds the stage containers, and moves their progress and the operator's clock in turn."""

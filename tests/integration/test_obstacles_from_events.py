@@ -1,4 +1,4 @@
-"""What keeps pods and claims that Events alone tell: it is said where people look, and gone when it has healed."""
+"""Pod and PVC problems that only Events report appear in the status, and are cleared when they are resolved."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def told(watch: NetworkWatch, reason: str) -> list[dict[str, Any]]:
     return [one for one in watch.status.get("obstacles") or [] if one["reason"] == reason]
 
 
-async def test_volumes_of_candidates_that_cannot_be_mounted_are_told_until_they_can_be(world: World) -> None:
+async def test_candidate_mount_failure_is_reported_until_the_mount_succeeds(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await world.write()
@@ -58,7 +58,7 @@ async def test_volumes_of_candidates_that_cannot_be_mounted_are_told_until_they_
         (None, "FailedBinding", "no storage class is set", "kubectl get storageclasses,persistentvolumes"),
     ],
 )
-async def test_a_claim_that_gets_no_volume_has_its_controllers_words_until_it_has_one(
+async def test_unbound_pvc_is_reported_with_the_controller_message_until_it_is_bound(
     world: World, storage_class: str | None, reason: str, words: str, remedy: str
 ) -> None:
     world.kubelet.trouble.unprovisioned.add(storage_class)

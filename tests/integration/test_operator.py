@@ -1,6 +1,6 @@
-"""The operator against a real API server: what it makes, what it leaves alone, and that it goes on after a crash.
+"""Tests what the operator creates and preserves on a real API server, and that it continues after a crash.
 
-No kubelet runs here: pods stay as they were created, and no node ever answers.
+No kubelet runs here, so pods stay as they were created and no node responds.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def running(operator_kubeconfig: Path, namespace: str, tmp_path: Path) -> Iterat
 
 
 @pytest.mark.quick
-async def test_a_manifest_becomes_everything_a_network_needs(
+async def test_new_network_gets_a_pod_a_config_map_a_pvc_and_services(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     await provide(gateway, namespace)
@@ -58,7 +58,7 @@ async def test_a_manifest_becomes_everything_a_network_needs(
         assert made["metadata"]["ownerReferences"][0]["uid"] == uid
 
 
-async def test_nothing_of_ours_is_on_the_object_but_one_finalizer(
+async def test_operator_adds_only_one_finalizer_to_the_network_metadata(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     await provide(gateway, namespace)
@@ -73,7 +73,7 @@ async def test_nothing_of_ours_is_on_the_object_but_one_finalizer(
 
 
 @pytest.mark.quick
-async def test_the_same_manifest_again_changes_nothing(
+async def test_reapplying_the_manifest_changes_nothing_while_the_operator_runs(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     await provide(gateway, namespace)
@@ -92,14 +92,14 @@ async def test_the_same_manifest_again_changes_nothing(
 
 
 def _of_the_user(network: Raw) -> Raw:
-    """The object without what the operator writes to its status."""
+    """Return the object without the results of the operator's status writes."""
     metadata = {key: value for key, value in network["metadata"].items() if key != "resourceVersion"}
     metadata["managedFields"] = [one for one in metadata["managedFields"] if one.get("subresource") != "status"]
     return {**network, "metadata": metadata, "status": None}
 
 
 @pytest.mark.quick
-async def test_what_is_missing_is_said_and_its_coming_is_noticed(
+async def test_missing_config_map_is_reported_and_the_network_starts_when_it_appears(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     create_network(minimal())
@@ -119,7 +119,7 @@ async def test_what_is_missing_is_said_and_its_coming_is_noticed(
 
 
 @pytest.mark.quick
-async def test_a_killed_operator_goes_on_and_makes_nothing_twice(
+async def test_restarted_operator_creates_no_duplicate_pod_or_pvc(
     operator_kubeconfig: Path, gateway: Gateway, namespace: str, create_network: Create, tmp_path: Path
 ) -> None:
     await provide(gateway, namespace)
@@ -136,7 +136,7 @@ async def test_a_killed_operator_goes_on_and_makes_nothing_twice(
 
 
 @pytest.mark.quick
-async def test_deletion_takes_everything_but_the_volumes(
+async def test_deletion_removes_the_pods_and_keeps_the_pvcs(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     await provide(gateway, namespace)
@@ -150,7 +150,7 @@ async def test_deletion_takes_everything_but_the_volumes(
     assert len(await gateway.list_claims(namespace, "bank")) == 1
 
 
-async def test_a_deletion_that_began_without_the_operator_is_finished_by_it(
+async def test_operator_finishes_a_deletion_that_began_while_it_was_down(
     control_plane: ControlPlane,
     operator_kubeconfig: Path,
     gateway: Gateway,
@@ -171,7 +171,7 @@ async def test_a_deletion_that_began_without_the_operator_is_finished_by_it(
     assert await gateway.get_pod(namespace, pod["metadata"]["name"]) is None
 
 
-async def test_a_name_that_is_taken_is_left_to_its_owner(
+async def test_foreign_service_with_the_same_name_is_reported_and_not_changed(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     theirs = control_plane.kubectl("create", "service", "clusterip", "bank", "--tcp=80", "--namespace", namespace)
@@ -200,7 +200,7 @@ async def test_a_name_that_is_taken_is_left_to_its_owner(
 
 
 @pytest.mark.quick
-async def test_it_says_that_it_is_well_and_ends_when_asked(
+async def test_operator_reports_its_health_and_exits_cleanly_on_sigterm(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     await provide(gateway, namespace)
@@ -214,7 +214,7 @@ async def test_it_says_that_it_is_well_and_ends_when_asked(
     assert running.stop() == 0
 
 
-async def test_every_line_of_a_network_names_it(
+async def test_every_controller_log_line_names_its_network(
     running: OperatorProcess, gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     await provide(gateway, namespace)

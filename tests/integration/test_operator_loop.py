@@ -1,4 +1,4 @@
-"""One look at one network against a real API server: what is read, what is written, and in which order."""
+"""Tests one reconcile against a real API server: what it reads and writes, and in which order."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ async def claims(gateway: Gateway, namespace: str) -> list[str]:
 
 
 async def adopted(gateway: Gateway, network: Raw) -> Raw:
-    """The network with our finalizer on it."""
+    """Add the operator's finalizer, and return the updated network."""
     metadata = network["metadata"]
     await gateway.add_network_finalizer(metadata["namespace"], metadata["name"], metadata["uid"])
     found = await gateway.get_network(metadata["namespace"], metadata["name"])
@@ -74,7 +74,7 @@ async def adopted(gateway: Gateway, network: Raw) -> Raw:
 
 
 @pytest.mark.quick
-async def test_the_finalizer_comes_before_anything_else(
+async def test_finalizer_is_added_before_any_effect_runs(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     network = create_network(minimal())
@@ -89,7 +89,7 @@ async def test_the_finalizer_comes_before_anything_else(
 
 
 @pytest.mark.quick
-async def test_nothing_is_done_when_someone_else_has_written_meanwhile(
+async def test_plan_is_discarded_if_the_spec_changes_during_the_reconcile(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -120,7 +120,7 @@ async def test_nothing_is_done_when_someone_else_has_written_meanwhile(
     assert await claims(gateway, namespace) == [VOLUME]
 
 
-async def test_a_status_is_written_when_nothing_has_changed_that_it_rests_on(
+async def test_status_is_written_if_only_an_annotation_changes_during_the_reconcile(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -139,7 +139,7 @@ async def test_a_status_is_written_when_nothing_has_changed_that_it_rests_on(
     assert await claims(gateway, namespace) == [VOLUME]
 
 
-async def test_what_has_not_changed_is_not_written(gateway: Gateway, namespace: str, create_network: Create) -> None:
+async def test_unchanged_status_is_not_written(gateway: Gateway, namespace: str, create_network: Create) -> None:
     network = await adopted(gateway, create_network(minimal()))
     reconciler = reconciler_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
     while (await reconciler.reconcile()).outcome is Outcome.CHANGED:
@@ -152,7 +152,7 @@ async def test_what_has_not_changed_is_not_written(gateway: Gateway, namespace: 
 
 
 @pytest.mark.quick
-async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
+async def test_failed_effect_is_reported_once_and_does_not_stop_other_effects(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -171,10 +171,10 @@ async def test_an_effect_that_fails_does_not_stop_the_others_and_is_told_once(
 
 
 @pytest.mark.quick
-async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named(
+async def test_status_altered_during_the_write_blocks_all_effects_and_the_field_is_named(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    """By a policy, say: here by somebody who is faster, at the version that the answer then has."""
+    """An admission policy could alter the status. Here, the gateway removes a field from the response."""
     network = await adopted(gateway, create_network(minimal()))
     status = NetworkStatus(phase=Phase.RUNNING, message="as decided")
 
@@ -191,7 +191,7 @@ async def test_a_status_that_is_changed_on_its_way_licenses_nothing_and_is_named
     assert await claims(gateway, namespace) == []
 
 
-async def test_a_pass_that_fails_again_and_again_is_told_once(
+async def test_repeated_reconcile_failure_is_reported_in_one_event(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -213,7 +213,7 @@ async def test_a_pass_that_fails_again_and_again_is_told_once(
     assert next(passes) <= FAILURES_BEFORE_EVENT + 3, "it must not spin"
 
 
-async def test_nothing_is_done_while_it_is_withheld_and_all_once_it_is_not(
+async def test_no_effect_runs_until_the_reconciler_is_no_longer_withheld(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -228,7 +228,7 @@ async def test_nothing_is_done_while_it_is_withheld_and_all_once_it_is_not(
     assert await claims(gateway, namespace) == [VOLUME]
 
 
-async def test_another_object_of_the_same_name_is_not_ours(
+async def test_reconciler_ignores_a_recreated_network_with_the_same_name(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     first = create_network(minimal())
@@ -240,7 +240,7 @@ async def test_another_object_of_the_same_name_is_not_ours(
     assert await claims(gateway, namespace) == []
 
 
-async def test_nodes_that_run_or_may_run_on_are_asked_and_as_whom_they_are_known(
+async def test_only_own_nodes_that_may_be_running_are_queried_with_their_recorded_ids(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -287,7 +287,7 @@ async def test_nodes_that_run_or_may_run_on_are_asked_and_as_whom_they_are_known
 
 
 @pytest.mark.quick
-async def test_what_may_not_be_read_is_unknown_not_absent(
+async def test_kubernetes_nodes_are_unknown_instead_of_absent_without_read_permission(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     network = await adopted(gateway, create_network(minimal()))
@@ -340,7 +340,7 @@ def bare_pod(namespace: str, name: str, owner: str) -> Raw:
 
 
 def report(control_plane: ControlPlane, namespace: str, pod: str, *, ip: str, state: Raw) -> None:
-    """Say of a pod what its kubelet would."""
+    """Set a pod's status as its kubelet would."""
     container = {"name": "ccf", "image": "app", "imageID": "", "ready": True, "restartCount": 0, "state": state}
     status = {"status": {"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "containerStatuses": [container]}}
     done = control_plane.kubectl(

@@ -1,4 +1,4 @@
-"""The operator as a member: real Secrets and rights, real signatures, the constitution of the fixtures and others."""
+"""Tests the operator member with real Secrets, RBAC and signatures, and with variants of the test constitution."""
 
 from __future__ import annotations
 
@@ -39,17 +39,20 @@ SPEC: dict[str, Any] = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 
 def asked_of_members(watch: NetworkWatch, since: int) -> set[str]:
-    """What members were asked for since a version of the status. What a person is told of a slow node is none of it."""
+    """Return the actions required of members since a status version.
+
+    This omits actions for an administrator, such as checking a slow node.
+    """
     return {required(status) for status in watch.statuses()[since:] if required(status, "actor") == Actor.MEMBERS}
 
 
 def has(nodes: int) -> Callable[[NetworkWatch], bool]:
-    """Whether so many nodes are on record."""
+    """Return a predicate that is true when the status has this number of nodes."""
     return lambda watch: len(watch.nodes()) == nodes
 
 
 @pytest.mark.quick
-async def test_a_lost_minority_is_replaced_without_a_person(governed: World) -> None:
+async def test_failed_minority_is_replaced_automatically(governed: World) -> None:
     world = governed
     await world.operator()
     await world.open(governance=SPEC)
@@ -68,7 +71,7 @@ async def test_a_lost_minority_is_replaced_without_a_person(governed: World) -> 
 
 
 @pytest.mark.quick
-async def test_the_number_of_nodes_follows_the_spec_without_a_person(governed: World) -> None:
+async def test_network_scales_down_and_up_automatically(governed: World) -> None:
     world = governed
     await world.operator()
     await world.open(governance=SPEC)
@@ -84,10 +87,10 @@ async def test_the_number_of_nodes_follows_the_spec_without_a_person(governed: W
 
 
 @pytest.mark.extended
-async def test_it_proposes_snapshots_when_it_is_time(governed: World) -> None:
+async def test_operator_member_proposes_snapshots_at_the_time_interval(governed: World) -> None:
     world = governed
     await world.operator()
-    # From 7.0.0 on nodes make them by themselves.
+    # Since 7.0.0, nodes take these snapshots automatically.
     await world.open(
         governance=SPEC,
         snapshots={"timeInterval": "2s"},
@@ -101,7 +104,7 @@ async def test_it_proposes_snapshots_when_it_is_time(governed: World) -> None:
     await world.watch.until("and another", lambda s: s.status["operatorMember"]["snapshot"] != first)
 
     async def is_made() -> bool:
-        await world.write()  # a snapshot is complete when what follows it is committed
+        await world.write()  # a snapshot is complete only after the entries that follow it are committed
         made = (world.kubelet.root / "volumes").glob("*/gen-0/snapshots/*.committed")
         return any(int(path.name.split("_")[1]) > int(first["committed"].partition(".")[2]) for path in made)
 
@@ -109,7 +112,7 @@ async def test_it_proposes_snapshots_when_it_is_time(governed: World) -> None:
 
 
 @pytest.mark.quick
-async def test_it_proposes_the_opening_of_what_was_recovered_and_members_vote(governed: World) -> None:
+async def test_operator_member_proposes_to_open_a_recovered_service_and_members_vote(governed: World) -> None:
     world = governed
     await world.operator()
     await world.open(governance=SPEC)
@@ -140,7 +143,7 @@ async def _vote(client: GovernanceClient, world: World, proposal: str) -> None:
     assert state.state == "Accepted"
 
 
-async def test_it_proposes_to_renew_certificates_and_members_vote(governed: World) -> None:
+async def test_operator_member_proposes_certificate_renewal_and_members_vote(governed: World) -> None:
     world = governed
     running = await world.operator()
     await world.open(governance=SPEC, certificates={"nodeValidityDays": 1, "serviceValidityDays": 1})
@@ -168,10 +171,10 @@ OBSOLETE_NAMES = (
     "const known = Object.keys(handlers);",
     'const known = [...Object.keys(handlers), "trust_node", "retire_node"].filter((n) => !n.endsWith("_node"));',
 )
-"""A constitution for which removing a node has another name, as in CCF's sample for operators (CCF facts §0.14)."""
+"""An edit that renames the constitution's action to remove a node, as in CCF's operator sample (CCF facts §0.14)."""
 
 RENEWS_ALONE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
-"""What docs/operate/operator-member.md has people add for renewals without a vote."""
+"""The edit from docs/operate/operator-member.md that allows renewals without a vote."""
 
 
 def change_constitution(world: World, change: tuple[str, str]) -> None:
@@ -182,7 +185,7 @@ def change_constitution(world: World, change: tuple[str, str]) -> None:
 
 
 @pytest.mark.extended
-async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered(governed: World) -> None:
+async def test_certificates_are_renewed_without_a_vote_and_the_service_stays_recoverable(governed: World) -> None:
     world = governed
     change_constitution(world, RENEWS_ALONE)
     await world.operator()
@@ -191,7 +194,7 @@ async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered
     await world.watch.until("the operator's member is active", usable)
     version = len(world.watch.versions)
 
-    # The members age them: an operator whose clock is ahead would renew them from a time that is not there yet.
+    # The members backdate the certificates. With an advanced clock, the operator would renew them from a future time.
     since = gov_api.certificate_time((datetime.now(UTC) - timedelta(days=8)).timestamp())
     aged = [gov_api.set_service_certificate_validity(since, 10), gov_api.set_all_nodes_certificate_validity(since, 10)]
     first = world.certificate()
@@ -214,7 +217,7 @@ async def test_it_renews_certificates_alone_and_the_renewed_service_is_recovered
 
 
 @pytest.mark.extended
-async def test_what_the_constitution_does_not_know_is_told_in_ccfs_words_and_left_to_the_members(
+async def test_action_unknown_to_the_constitution_reports_the_ccf_error_and_requires_members(
     governed: World,
 ) -> None:
     world = governed
@@ -238,7 +241,7 @@ async def test_what_the_constitution_does_not_know_is_told_in_ccfs_words_and_lef
     assert len({at for at in tries if at}) <= 4, "no more often than it waits longer"
 
 
-# What comes late, and what is wrong with the Secret: no node runs here
+# Outdated messages and problems with the Secret. These tests run no nodes.
 
 
 async def test_a_message_that_is_out_of_date_is_not_sent(
@@ -256,7 +259,7 @@ async def test_a_message_that_is_out_of_date_is_not_sent(
     )
 
     async def why(seconds: float) -> str:
-        """Why it is not done, so many seconds after the pass."""
+        """Try to send the message `seconds` after the observation, and return the reason for the failure."""
         signs = OperatorMember(gateway.get_secret)
         observation = await Observer(gateway, member=signs).observe(raw)
         observed_at = datetime.now(UTC) - timedelta(seconds=seconds)
@@ -285,7 +288,7 @@ async def explained(gateway: Gateway, namespace: str, reason: str) -> str:
     return str(await until(reason, probe))
 
 
-async def test_what_is_wrong_with_the_secret_is_explained_until_nothing_is(
+async def test_each_problem_with_the_member_secret_is_reported_until_it_is_fixed(
     control_plane: ControlPlane,
     operator_kubeconfig: Path,
     gateway: Gateway,

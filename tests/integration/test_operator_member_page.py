@@ -36,7 +36,9 @@ def is_member(certificate: Path) -> Callable[[NetworkWatch], bool]:
     return lambda s: usable(s) and (s.status.get("operatorMember") or {}).get("memberId") == wanted
 
 
-async def test_the_page(world: World, terminal: Terminal, grant: Callable[[], None], tmp_path: Path) -> None:
+async def test_documented_commands_enable_rotate_and_disable_the_operator_member(
+    world: World, terminal: Terminal, grant: Callable[[], None], tmp_path: Path
+) -> None:
     page = Reading("operate/operator-member.md", __file__)
 
     async def follow(section: str) -> list[str]:

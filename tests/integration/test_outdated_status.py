@@ -1,4 +1,4 @@
-"""A status that is older than volumes and pods, with the real operator, a real API server and nodes that really run."""
+"""Tests a status that is older than the volumes and pods, with the real operator, API server and running nodes."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from integration.world.world import NETWORK, World
 
 
 @pytest.mark.quick
-async def test_an_old_status_put_back_after_a_recovery_loses_nothing(world: World) -> None:
-    """Open, kill two, recover, write, put the status from before back, start a recovery."""
+async def test_restoring_an_old_status_after_a_recovery_loses_no_data(world: World) -> None:
+    """After a recovery and more writes, the test restores the earlier status and tries to start a recovery."""
     await world.operator()
     await world.open()
     await world.write()
@@ -50,7 +50,7 @@ async def _put_back(world: World, status: dict[str, Any]) -> None:
 
 
 async def _forget_until(world: World, version: str) -> None:
-    """What was before is forgotten by the test, too."""
+    """Wait for this resource version, then discard it and all earlier versions from the test's watch."""
 
     def versions(watch: NetworkWatch) -> list[str]:
         return [one["metadata"]["resourceVersion"] for one in watch.versions]

@@ -1,4 +1,4 @@
-"""A whole recovery with the real operator, a real API server, and nodes that really run."""
+"""Tests a complete recovery with the real operator, a real API server and running nodes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def selected_for_members(watch) -> set[str]:
 
 
 @pytest.mark.quick
-async def test_a_network_that_lost_its_majority_comes_back_with_all_that_was_committed(world: World) -> None:
+async def test_network_recovers_all_committed_writes_after_losing_its_majority(world: World) -> None:
     await world.operator()
     await world.open()
     written = await world.write()

@@ -1,4 +1,4 @@
-"""An API server that refuses what the operator asks for: a policy, a webhook that is down, a quota, too much to do."""
+"""Tests requests that the API server refuses because of a policy, an unavailable webhook, a quota or overload."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _POD = {"metadata": {"name": "try"}, "spec": {"containers": [{"name": "try", "im
 
 @asynccontextmanager
 async def webhook_down(world: World) -> AsyncIterator[None]:
-    """A validating webhook must be asked for every new pod of the namespace, and nobody answers for it."""
+    """Require an unreachable validating webhook for every new pod in the namespace."""
     name = f"{world.namespace}-webhook"
     await world.api.ask(
         "POST",
@@ -61,7 +61,7 @@ async def webhook_down(world: World) -> AsyncIterator[None]:
 
 @asynccontextmanager
 async def traffic_frozen(world: World) -> AsyncIterator[None]:
-    """A policy lets nobody change which pods get traffic."""
+    """Deny all changes to the pods' traffic label with an admission policy."""
     name = f"{world.namespace}-frozen"
     said = "'{0}' in {1}.metadata.labels ? {1}.metadata.labels['{0}'] : ''"
     new, old = (said.format(labels.TRAFFIC, of) for of in ("object", "oldObject"))
@@ -97,7 +97,7 @@ async def traffic_frozen(world: World) -> AsyncIterator[None]:
 
 
 async def _refuses(api: Api, method: str, path: str, body: dict[str, Any]) -> None:
-    """Until the API server has taken notice: it refuses what is only tried."""
+    """Wait until the API server enforces a new rule, and so refuses a dry run of the request."""
     content = "application/merge-patch+json" if method == "PATCH" else "application/json"
     async with asyncio.timeout(PATIENCE):
         while True:
@@ -106,7 +106,7 @@ async def _refuses(api: Api, method: str, path: str, body: dict[str, Any]) -> No
             except ApiError as error:
                 if error.status != 404:
                     return
-            await asyncio.sleep(0.1)  # it says nothing when it has
+            await asyncio.sleep(0.1)  # the API server does not report when a rule takes effect
 
 
 def _kinds(watch: NetworkWatch) -> set[str]:
@@ -119,7 +119,7 @@ def _reasons(watch: NetworkWatch) -> set[str]:
 
 @asynccontextmanager
 async def throttled(world: World) -> AsyncIterator[None]:
-    """The API server has room for one pod at a time that the operator creates, and that one takes for ever."""
+    """Limit the operator to one concurrent pod creation, and occupy that slot with a request that never finishes."""
     flow = "/apis/flowcontrol.apiserver.k8s.io/v1"
     name = f"{world.namespace}-none"
     limited = {"nominalConcurrencyShares": 0, "lendablePercent": 0, "borrowingLimitPercent": 0}
@@ -139,7 +139,7 @@ async def throttled(world: World) -> AsyncIterator[None]:
         endless: list[asyncio.Task[None]] = []
         async with asyncio.timeout(PATIENCE):
             while not await _is_throttled(operators, pods):
-                # One that came before the API server had taken notice is not limited, and hinders nobody.
+                # A request that arrives before the limit takes effect does not occupy the slot.
                 endless.append(asyncio.create_task(_post_for_ever(world, pods)))
                 await asyncio.sleep(0.5)
     try:
@@ -160,7 +160,7 @@ async def _is_throttled(api: Api, path: str) -> bool:
 
 
 async def _post_for_ever(world: World, path: str) -> None:
-    """Say that a body comes, and never send it: from then on the API server is busy with it."""
+    """Send the headers of a request but never its body, so that the request stays in progress."""
     url = httpx.URL(world.control_plane.url)
     tls = ssl.create_default_context(cafile=str(world.control_plane.certificate))
     head = (
@@ -174,14 +174,14 @@ async def _post_for_ever(world: World, path: str) -> None:
         reader, writer = await asyncio.open_connection(url.host, url.port, ssl=tls)
         try:
             writer.write("\r\n".join((*head, "", "")).encode())
-            await reader.read()  # until the API server gives up, or it is busy with another
+            await reader.read()  # returns when the API server times out or throttles the request
         finally:
             writer.close()
         await asyncio.sleep(0.05)
 
 
 async def limit(world: World, **most: int) -> None:
-    """Give the namespace a quota, or another one; done when the API server goes by it."""
+    """Create or update the namespace's ResourceQuota, and wait until it takes effect."""
     path = f"/api/v1/namespaces/{world.namespace}/resourcequotas"
     hard = {kind: str(number) for kind, number in most.items()}
     try:
@@ -190,10 +190,10 @@ async def limit(world: World, **most: int) -> None:
         await world.api.ask("POST", path, {"metadata": {"name": "team"}, "spec": {"hard": hard}})
     async with asyncio.timeout(PATIENCE):
         while (await world.api.get(f"{path}/team")).get("status", {}).get("hard") != hard:  # noqa: ASYNC110
-            await asyncio.sleep(0.1)  # the controller says no more
+            await asyncio.sleep(0.1)  # poll the quota controller's result
 
 
-async def test_a_webhook_that_is_down_is_named_and_nothing_is_called_lost_for_it(world: World) -> None:
+async def test_unavailable_webhook_is_reported_and_does_not_fail_the_recovery_attempt(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -224,7 +224,7 @@ async def test_a_webhook_that_is_down_is_named_and_nothing_is_called_lost_for_it
 
 
 @pytest.mark.extended
-async def test_ready_counts_nodes_that_get_traffic_not_those_that_were_to_get_it(world: World) -> None:
+async def test_nodes_are_not_ready_while_a_policy_denies_their_traffic_label(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -252,7 +252,7 @@ async def test_ready_counts_nodes_that_get_traffic_not_those_that_were_to_get_it
 
 @pytest.mark.usefixtures("controllers")
 @pytest.mark.quick
-async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_nor_lost(world: World) -> None:
+async def test_exceeded_quota_is_reported_and_refused_pvcs_do_not_count_as_lost(world: World) -> None:
     await limit(world, persistentvolumeclaims=1, pods=1)
     await world.operator()
     await world.create()
@@ -275,7 +275,7 @@ async def test_a_quota_is_named_and_what_it_keeps_away_is_called_neither_gone_no
 
 
 @pytest.mark.extended
-async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world: World) -> None:
+async def test_persistent_api_server_throttling_is_reported_as_an_obstacle(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()
@@ -299,7 +299,7 @@ async def test_an_api_server_that_has_too_much_to_do_is_told_when_it_lasts(world
 
 
 @pytest.mark.extended
-async def test_what_a_service_is_made_of_may_be_too_large_and_then_be_corrected(world: World) -> None:
+async def test_oversized_member_data_is_reported_and_can_be_corrected(world: World) -> None:
     await world.operator()
     [named] = world.members()
     await world.create(members=[{**named, "data": {"text": '"' * 500_000}}])

@@ -19,7 +19,7 @@ def terminal(personal_environment: dict[str, str], tmp_path: Path) -> Iterator[T
         yield opened
 
 
-async def test_the_page(world: World, terminal: Terminal) -> None:
+async def test_documented_commands_run_a_recovery_drill_without_data_loss(world: World, terminal: Terminal) -> None:
     page = Reading("operate/rehearse-a-recovery.md", __file__)
 
     async def follow(section: str) -> str:

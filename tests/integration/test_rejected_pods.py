@@ -1,4 +1,4 @@
-"""Kubelets that reject the pods they run: `Failed`, no word of their containers, and the processes run on."""
+"""Tests running pods that a kubelet rejects. They are `Failed` without container statuses, but keep running."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from integration.world.world import World
 from required_actions import required
 
 
-async def test_nodes_whose_pods_are_rejected_go_on_and_their_end_is_what_their_kubelets_report(world: World) -> None:
+async def test_rejected_pods_do_not_count_as_terminated_until_the_kubelet_reports_their_exit(world: World) -> None:
     await world.operator()
     await world.open()
     await world.write()

@@ -1,4 +1,4 @@
-"""Objects that a restore puts back without owner references, or with those of a network object that is no more."""
+"""Tests restored objects that have no owner reference, or that refer to a deleted CCFNetwork."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ KINDS = {
 
 
 async def ours(world: World) -> dict[str, Raw]:
-    """Every object of the network that an owner reference belongs on, by its path."""
+    """Return the network's objects that need an owner reference, by API path."""
     found: dict[str, Raw] = {}
     for kind in KINDS.values():
         path = "/" + kind.format(f"namespaces/{world.namespace}")
@@ -47,7 +47,7 @@ async def owned_by(world: World, uid: str) -> None:
     await until("owner references on everything", probe)
 
 
-async def test_a_running_network_whose_objects_have_lost_their_owner_takes_them_over(world: World) -> None:
+async def test_running_network_adopts_its_objects_that_lost_their_owner_references(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await world.write()
@@ -69,8 +69,8 @@ async def test_a_running_network_whose_objects_have_lost_their_owner_takes_them_
 
 
 @pytest.mark.extended
-async def test_what_an_earlier_network_has_left_is_taken_over_all_at_once(world: World) -> None:
-    """Nothing collects garbage here: it is all still there, and owned by a network object that is not."""
+async def test_recreated_network_adopts_the_objects_of_the_deleted_network(world: World) -> None:
+    """No garbage collector runs here, so the objects still exist and refer to the deleted CCFNetwork."""
     await world.operator()
     await world.open()
     await world.write()
@@ -96,7 +96,7 @@ async def test_what_an_earlier_network_has_left_is_taken_over_all_at_once(world:
 
 
 @pytest.mark.extended
-async def test_all_names_that_others_have_are_named_at_once(world: World) -> None:
+async def test_all_name_conflicts_are_reported_together(world: World) -> None:
     path = f"/api/v1/namespaces/{world.namespace}"
     port: dict[str, Any] = {"spec": {"ports": [{"port": 80}]}}
     for name in ("bank", "bank-nodes"):

@@ -1,4 +1,4 @@
-"""A running network is given another image: nodes that really run are replaced, and clients go on writing."""
+"""Tests image rollouts, in which running nodes are replaced while clients keep writing."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ MEMBER = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 @pytest.fixture
 async def governed(world: World, grant: Grant) -> World:
-    """A world with an operator that has a member of its own."""
+    """A world with a running operator and an operator member."""
     grant()
     world.consortium.operator = generate_operator_member("operator")
     await world.api.ask("POST", f"/api/v1/namespaces/{world.namespace}/secrets", secret_of(world.consortium.operator))
@@ -34,12 +34,12 @@ async def governed(world: World, grant: Grant) -> World:
 
 
 async def replace_all(world: World, image: str) -> int:
-    """Give the network another image, and write until all nodes are replaced; how often that came off."""
+    """Change the image, and write until all nodes are replaced. Return the number of successful writes."""
     await world.api.patch(world.path, {"spec": {"image": image}})
     done = asyncio.create_task(world.watch.until("all three nodes are replaced", complete, within=3 * PATIENCE))
     written = 0
     while not done.done():
-        # The node that it has asked may be stopped just then: it asks another.
+        # The node that receives a write may be stopping. The client then uses another node.
         with suppress(httpx.TransportError, NotCommitted, NotWritten):
             await world.write()
             written += 1
@@ -49,11 +49,11 @@ async def replace_all(world: World, image: str) -> int:
 
 
 @pytest.mark.quick
-async def test_three_nodes_are_upgraded_under_writes_and_nobody_is_asked(governed: World) -> None:
+async def test_three_nodes_are_upgraded_automatically_while_clients_write(governed: World) -> None:
     world = governed
     await world.open(
         governance=MEMBER,
-        recovery={"quorumLossWindow": "30s"},  # the election that follows a primary's removal is no loss
+        recovery={"quorumLossWindow": "30s"},  # the election after a primary's removal is not a quorum loss
     )
     await world.watch.until("the operator's member is active", usable)
     before, version = {one["name"] for one in world.watch.nodes()}, len(world.watch.versions)
@@ -67,7 +67,7 @@ async def test_three_nodes_are_upgraded_under_writes_and_nobody_is_asked(governe
     await world.nothing_is_missing()
 
 
-async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -> None:
+async def test_rollout_waits_until_the_members_allow_the_new_code(governed: World) -> None:
     world = governed
     await world.open(1, image="registry.example/ccf-simulator:7.0.0", ccfVersion=None, governance=MEMBER)
     [first] = world.watch.nodes(serving=True)
@@ -82,7 +82,7 @@ async def test_code_that_is_not_allowed_waits_for_the_members(governed: World) -
 
 
 @pytest.mark.extended
-async def test_a_network_of_6_0_becomes_one_of_7_0_and_is_recovered(governed: World) -> None:
+async def test_network_is_upgraded_from_6_0_to_7_0_and_then_recovered(governed: World) -> None:
     world = governed
     await world.open(
         image=LAST_OF_6,

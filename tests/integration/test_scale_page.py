@@ -25,7 +25,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
-async def test_the_page(world: World, terminal: Terminal) -> None:
+async def test_documented_commands_scale_a_network_and_replace_its_nodes(world: World, terminal: Terminal) -> None:
     page = Reading("operate/scale.md", __file__)
 
     async def run(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Ledgers are verified beside the nodes that write them."""
+"""Tests the verification of ledgers alongside the nodes that write them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def ledgers_intact(watch: NetworkWatch) -> dict[str, Any]:
 
 
 @pytest.mark.quick
-async def test_every_volume_is_verified_and_what_rots_is_found(world: World) -> None:
+async def test_scrubbing_verifies_every_volume_and_detects_corruption(world: World) -> None:
     await world.operator()
     await world.open(snapshots=CHUNKS_OF_10, storage=OFTEN)
     for _ in range(12):
@@ -44,7 +44,7 @@ async def test_every_volume_is_verified_and_what_rots_is_found(world: World) -> 
 
 
 @pytest.mark.extended
-async def test_what_rots_on_a_volume_without_a_node_is_found(governed: World) -> None:
+async def test_scrubbing_detects_corruption_on_a_spare_volume(governed: World) -> None:
     world = governed
     await world.operator()
     member = {"operatorMember": {"secretRef": {"name": SECRET}}}

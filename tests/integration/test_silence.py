@@ -1,4 +1,4 @@
-"""Everybody lives and nobody answers: what the operator says, and that it ends nothing."""
+"""Tests nodes that run but are unreachable. The operator reports the problem and stops no node."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def _obstacles(watch: NetworkWatch, reason: str) -> list[dict[str, str]]:
     return [one for one in watch.status.get("obstacles") or [] if one["reason"] == reason]
 
 
-async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alone(world: World) -> None:
+async def test_operator_reports_an_unreachable_open_service_and_stops_no_node(world: World) -> None:
     operator = await world.operator()
     await world.open()
     before = {name: raw["metadata"]["uid"] for name, raw in world.watch.pods.items()}
@@ -43,7 +43,7 @@ async def test_an_operator_that_reaches_no_node_of_an_open_service_leaves_it_alo
 
 
 @pytest.mark.extended
-async def test_a_wrong_cluster_domain_is_said(world: World) -> None:
+async def test_wrong_cluster_domain_is_reported(world: World) -> None:
     operator = await world.operator(cluster_domain="wrong.invalid")
     await world.create()
     await world.watch.until("a joiner answers", lambda s: [one for one in s.nodes(command="Join") if one.get("nodeId")])

@@ -1,4 +1,4 @@
-"""Long ledgers: nodes start from snapshots, and every volume holds the whole ledger all the same."""
+"""Tests long ledgers. Nodes start from snapshots, but every volume still holds the complete ledger."""
 
 from __future__ import annotations
 
@@ -24,17 +24,20 @@ EVERY_10 = {"txCount": 10}
 
 
 def starts(world: World) -> dict[str, int]:
-    """From which entry on each node that serves has read or copied the ledger itself."""
+    """Return each serving node's startup seqno, from which it has replayed or replicated the ledger."""
     return {one["name"]: world.node(one["name"]).startup_seqno for one in world.watch.nodes(serving=True)}
 
 
 def plays(capability: Capability) -> bool:
-    """Whether the version of CCF that the simulator plays has it."""
+    """Return whether the simulated CCF version has this capability."""
     return supports(CCFVersion.parse(VERSION), capability)
 
 
 async def bring_snapshots_to_every_volume(world: World) -> None:
-    """As scrubbers do, unless backups fetch them: which of equal ledgers is chosen does not depend on who has any."""
+    """Copy the snapshots as scrubbers do, or wait until the backups fetch them.
+
+    Every volume needs them, because the choice between equal ledgers ignores snapshots.
+    """
     running = {one["volume"]: f"gen-{one['generation']}" for one in world.watch.nodes(serving=True)}
     directories = [world.kubelet.root / "volumes" / volume / name / "snapshots" for volume, name in running.items()]
 
@@ -52,7 +55,7 @@ async def bring_snapshots_to_every_volume(world: World) -> None:
 
 
 async def has_all(world: World) -> None:
-    """Every node knows all that was committed, and proves the oldest and the newest of it."""
+    """Assert that every node has all committed entries, and serves receipts for the oldest and the newest."""
     await world.nothing_is_missing()
     for one in world.watch.nodes(serving=True):
         for entry in (world.consortium.committed[0], world.consortium.committed[-1]):
@@ -60,7 +63,7 @@ async def has_all(world: World) -> None:
 
 
 @pytest.mark.extended
-async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_again(world: World) -> None:
+async def test_nodes_start_from_snapshots_in_two_consecutive_recoveries(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10)
     for _ in range(2):
@@ -75,7 +78,7 @@ async def test_a_long_ledger_is_recovered_and_joined_from_a_snapshot_again_and_a
 
 
 @pytest.mark.extended
-async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: World) -> None:
+async def test_winner_is_not_chosen_until_the_concurrent_ledger_comparison_finishes(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, storage={"scrubInterval": "1s"}, recovery={"compareBeforeStart": "0s"})
     for _ in range(30):
@@ -101,7 +104,7 @@ async def test_the_choice_waits_for_the_comparison_beside_the_replay(world: Worl
 
 @pytest.mark.quick
 async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(world: World) -> None:
-    """Its winner refuses whoever starts before that, so they are sent what came before."""
+    """The winner refuses joiners that start before its snapshot, so they first receive the earlier history."""
     await world.operator()
     await world.open(nodes=1, snapshots=EVERY_10, recovery={"standingApproval": {"allVolumesVerified": True}})
     for _ in range(12):
@@ -115,8 +118,8 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
 
 
 @pytest.mark.extended
-async def test_without_a_member_the_primary_is_asked_for_snapshots_that_are_due_by_time(world: World) -> None:
-    """Its node was planned before the spec had an interval, and so makes none by itself."""
+async def test_operator_without_a_member_requests_timed_snapshots_from_the_primary(world: World) -> None:
+    """The node was planned before the spec had an interval, so it takes no timed snapshots automatically."""
     await world.operator()
     await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.24", ccfVersion="7.0.24")
     await world.api.patch(world.path, {"spec": {"snapshots": {"timeInterval": "1s"}}})
@@ -134,7 +137,7 @@ async def test_without_a_member_the_primary_is_asked_for_snapshots_that_are_due_
 
 
 async def add_node_whose_backfill_waits(world: World) -> Raw:
-    """A fourth node, on a new volume; its record once it has caught up."""
+    """Open a network, and add a fourth node on a new volume. Return its record after it has caught up."""
     await world.operator()
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"})
     for _ in range(12):
@@ -144,7 +147,7 @@ async def add_node_whose_backfill_waits(world: World) -> Raw:
 
 
 async def add_node(world: World) -> Raw:
-    """To a service that has a snapshot; the pod of its backfill is held."""
+    """Add a node to a service that has a snapshot, and keep its backfill pod from starting."""
     world.kubelet.trouble.held_roles.add(labels.Role.BACKFILL.value)
     await world.api.patch(world.path, {"spec": {"nodes": 4}})
     await world.watch.until("it asks to be trusted", lambda s: nodes_to_trust(s.status))
@@ -155,10 +158,10 @@ async def add_node(world: World) -> Raw:
 
 
 @pytest.mark.extended
-async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without_a_sender(world: World) -> None:
+async def test_new_node_joins_without_a_sender_if_the_ledger_is_known_to_fit_its_volume(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"}, storage={"scrubInterval": "1s"})
-    for _ in range(80):  # so many that the chunk which is still open is less than a tenth
+    for _ in range(80):  # enough that the open chunk is less than a tenth of the ledger
         last = await world.write()
     most = (int(last.tx_id.partition(".")[2]) + 4) * 9 // 10 + 1
     await world.watch.until("most of it is measured", lambda s: max(verified(s).values(), default=0) >= most)
@@ -166,7 +169,7 @@ async def test_a_new_volume_that_the_ledger_is_known_to_fit_on_is_joined_without
     world.kubelet.trouble.held_roles.add(labels.Role.SENDER.value)
     new = await add_node(world)
     assert world.node(new["name"]).startup_seqno >= 10
-    if plays(Capability.LEDGER_CHUNKS):  # nodes serve what came before, too
+    if plays(Capability.LEDGER_CHUNKS):  # nodes also serve the chunks before the snapshot
         for _ in range(12):  # so that the chunk with the snapshot's evidence is closed
             await world.write()
         world.kubelet.trouble.held_roles.remove(labels.Role.BACKFILL.value)
@@ -177,7 +180,7 @@ def recoverable(watch: NetworkWatch) -> str:
     return str(next(one["reason"] for one in watch.status["conditions"] if one["type"] == "Recoverable"))
 
 
-async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_is_backfilled(world: World) -> None:
+async def test_new_node_counts_for_quorum_immediately_but_gets_traffic_only_after_backfill(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     assert world.node(new["name"]).startup_seqno >= 10
     assert not list((world.kubelet.root / "volumes" / new["volume"]).glob("gen-0/*/ledger_1-*"))
@@ -188,7 +191,7 @@ async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_i
     backup = next(name for name in world.majority()[1:] if name != new["name"])
     world.kubelet.kill(backup)
     await world.watch.until("its end is seen", lambda s: not s.nodes(name=backup, serving=True))
-    await world.write()  # three of four are a quorum: it counts
+    await world.write()  # the quorum is three of four, so this commit needs the new node
     world.kubelet.trouble.held_roles.clear()
     await world.watch.until("it is whole", lambda s: s.nodes(name=new["name"], backfill=None))
     await world.watch.until("it gets clients", lambda s: labels.TRAFFIC in s.pods[new["name"]]["metadata"]["labels"])
@@ -196,7 +199,7 @@ async def test_a_node_on_a_new_volume_votes_at_once_and_gets_clients_when_that_i
 
 
 @pytest.mark.extended
-async def test_a_volume_that_is_not_backfilled_yet_is_not_recovered_from_and_gets_all_afterwards(world: World) -> None:
+async def test_volume_with_a_pending_backfill_does_not_win_a_recovery_and_is_completed_later(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     await world.write()
     await world.at_rest()

@@ -1,4 +1,4 @@
-"""A recovery that a person starts, of a service that is well: what was committed is there afterwards."""
+"""Tests a recovery of a healthy service that an administrator starts. All committed entries must survive."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from integration.world.world import NETWORK, World
 
 
 async def decide(world: World, name: str, action: str, token: str) -> Raw:
-    """Make a decision; its status, once it is answered."""
+    """Create a decision, and return its record after the operator answers it."""
     path = f"/apis/ccf.dev/v1alpha1/namespaces/{world.namespace}/ccfrecoverydecisions"
     body = {
         "apiVersion": "ccf.dev/v1alpha1",
@@ -30,7 +30,7 @@ async def decide(world: World, name: str, action: str, token: str) -> Raw:
 
 
 async def keep_writing(world: World) -> None:
-    """A client that holds on to a node that does not lead, and writes until that does not let it any more."""
+    """Write through the same backup node until a write fails."""
     node, certificate = world.node(world.majority()[-1]), world.certificate()
     while True:
         await world.consortium.write(node, certificate)
@@ -41,7 +41,7 @@ def token(world: World) -> str:
 
 
 async def started(world: World) -> None:
-    """A client writes until a drill has ended all nodes and the attempt begins."""
+    """Start a drill, and keep writing until it has stopped all nodes and the attempt begins."""
     used = token(world)
     client = asyncio.create_task(keep_writing(world))
     answer = await decide(world, "drill", "Start", used)
@@ -62,7 +62,7 @@ async def check_it_was_a_drill(world: World) -> None:
 
 
 @pytest.mark.quick
-async def test_a_drill_loses_nothing_and_its_token_is_used_up(world: World) -> None:
+async def test_drill_loses_no_data_and_its_token_cannot_be_reused(world: World) -> None:
     await world.operator()
     await world.open()
     refused = await decide(world, "stale", "Start", "start-00000000")

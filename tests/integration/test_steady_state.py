@@ -1,4 +1,4 @@
-"""A network at rest: nobody asks the API server for anything, and whatever changes is noticed all the same."""
+"""An idle network causes no API requests, but the operator still detects changes."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from integration.world import impostors
 from integration.world.world import World
 
 NOTICED = 30.0
-"""Seconds within which a change is seen: far less than until the next pass that nothing has woken."""
+"""The timeout in seconds for detecting a change. It is much shorter than the interval between periodic reconciles."""
 
 
 @pytest.mark.quick
-async def test_a_network_at_rest_costs_no_request_and_whatever_changes_is_noticed(world: World) -> None:
+async def test_idle_network_causes_no_api_requests_and_changes_are_still_detected(world: World) -> None:
     operator = await world.operator()
     await world.open()
     await rested(operator)

@@ -1,4 +1,4 @@
-"""A store that fails while a ledger is copied to it: it is said why, and the next try goes on where it was."""
+"""Tests object storage that fails during a backup. The cause is reported, and the next attempt resumes the upload."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from unit.backup.copies import order
 from unit.stage.volumes import with_snapshots
 
 DEADLINE = 4.0
-"""Seconds that a copier may come no further."""
+"""The number of seconds that a backup may run without progress."""
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +33,7 @@ def store(server: str) -> Iterator[FaultyStore]:
 
 
 class Copier:
-    """The program of the pod that copies."""
+    """Runs the program of the backup pod."""
 
     def __init__(self, place: Path, store: FaultyStore) -> None:
         self._place, self._store = place, store
@@ -43,12 +43,12 @@ class Copier:
         self.use_keys(KEY, SECRET)
 
     def use_keys(self, key: str, secret: str) -> None:
-        """Let the Secret hold these."""
+        """Write these credentials to the mounted Secret."""
         (self._place / "keys" / "AWS_ACCESS_KEY_ID").write_text(key)
         (self._place / "keys" / "AWS_SECRET_ACCESS_KEY").write_text(secret)
 
     def run(self) -> BackupReport:
-        """Copy; what it reports."""
+        """Run a backup, and return its report."""
         location = Location(f"{self._place.name}/bank", BUCKET, self._store.endpoint)
         wanted = dump_order(order("first", location=location, progress_deadline=DEADLINE))
         paths = {"volume": "volume", "scratch": "scratch", "store": "keys", "termination-log": "report"}
@@ -76,7 +76,7 @@ def copier(tmp_path: Path, store: FaultyStore) -> Copier:
     ],
     ids=["slow-down", "error", "full", "over-quota", "keys-rotated", "gone"],
 )
-def test_the_next_try_goes_on_where_a_store_failed(
+def test_storage_failure_is_classified_and_the_retry_resumes_the_upload(
     copier: Copier, store: FaultyStore, trouble: Callable[[str, str], None], failure: Failure
 ) -> None:
     store.after_files(2, trouble)
@@ -91,13 +91,13 @@ def test_the_next_try_goes_on_where_a_store_failed(
     assert len(store.stored) == len(set(store.stored))
 
 
-def test_a_store_that_stops_answering_is_given_up(copier: Copier, store: FaultyStore) -> None:
+def test_backup_fails_as_unreachable_if_the_storage_stops_responding(copier: Copier, store: FaultyStore) -> None:
     store.after_files(2, store.hang)
     failed = copier.run()
     assert (failed.tx_id, failed.failure) == (None, Failure.STORE_UNREACHABLE), failed.problem
 
 
-def test_a_copy_is_no_backup_before_its_manifest_is_stored(copier: Copier, store: FaultyStore) -> None:
+def test_backup_is_incomplete_until_its_manifest_is_stored(copier: Copier, store: FaultyStore) -> None:
     def before(method: str, path: str) -> None:
         if method == "PUT" and path.endswith("/first.json"):
             refuse(500, "InternalError")(method, path)
@@ -109,7 +109,7 @@ def test_a_copy_is_no_backup_before_its_manifest_is_stored(copier: Copier, store
     assert (made.sent_bytes, made.verified) == (0, True)
 
 
-def test_wrong_credentials_are_named_and_the_right_ones_do(copier: Copier) -> None:
+def test_wrong_credentials_report_access_denied_and_corrected_credentials_succeed(copier: Copier) -> None:
     copier.use_keys(KEY, "rotated")
     refused = copier.run()
     assert refused.failure is Failure.ACCESS_DENIED

@@ -1,4 +1,4 @@
-"""Traces of the operator, as a collector gets them."""
+"""Tests the traces that a collector receives from the operator."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from integration.objects import provide, until
 from integration.operator_process import operator
 
 
-async def test_passes_are_traces_that_the_log_names(
+async def test_reconciles_are_exported_as_traces_whose_ids_appear_in_the_log(
     operator_kubeconfig: Path,
     gateway: Gateway,
     namespace: str,

@@ -1,4 +1,4 @@
-"""Two operators by mistake, as during a rollout: they may cost time, and nothing else."""
+"""Tests two operators that run at the same time, as during a rollout. They may cause delays, but no damage."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from integration.world.proxy import Call
 from integration.world.world import World
 
 REFUSED_AS_CLAIMED = {ExitCode.CLAIMED, ExitCode.OUTDATED}
-"""How `stage` ends on a generation that has its claim, by whether newer ones have followed on the volume."""
+"""The exit codes of `stage` for a generation that is already claimed, without and with newer generations."""
 
 
 @pytest.mark.quick
-async def test_whoever_loses_the_swap_stops(world: World) -> None:
-    """Both want to write each status at the same moment, from the beginning to the end of a recovery."""
+async def test_operator_applies_no_effects_after_losing_a_status_conflict(world: World) -> None:
+    """Both operators try to write each status at the same moment, throughout a recovery."""
     together = Rendezvous()
     first = await world.operator(before=functools.partial(together.meet, 0))
     second = await world.operator(before=functools.partial(together.meet, 1))
@@ -45,10 +45,13 @@ async def test_whoever_loses_the_swap_stops(world: World) -> None:
 
 @pytest.mark.extended
 @pytest.mark.parametrize("configured", [True, False], ids=["with its ConfigMap", "without"])
-async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world: World, configured: bool) -> None:
-    """The first operator's order for a candidate is held up; the second recovers the network; then it arrives.
+async def test_pod_creation_delayed_past_a_recovery_does_not_start_a_second_node(
+    world: World, configured: bool
+) -> None:
+    """The first operator's request for a candidate pod is delayed while the second operator recovers the network.
 
-    By then the candidate of that name has lost, and its pod is gone; and if so its ConfigMap and its record, too.
+    When the request arrives, the candidate with that name has lost and its pod is gone. Unless `configured` is set, its
+    ConfigMap and its record are also gone.
     """
     held, arrive, gone = asyncio.Event(), asyncio.Event(), asyncio.Event()
     names: list[str] = []
@@ -58,7 +61,7 @@ async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world
             names.append(call.json["metadata"]["name"])
             held.set()
             await arrive.wait()
-        elif held.is_set():  # once it has stopped waiting for the answer, it tidies up as the second does
+        elif held.is_set():  # after its request times out, the first operator also cleans up
             await keep_its_configuration(call)
 
     async def keep_its_configuration(call: Call) -> None:
@@ -94,10 +97,10 @@ async def test_a_request_that_arrives_a_recovery_late_makes_no_second_node(world
 
 @pytest.mark.extended
 @pytest.mark.parametrize("method", ["GET", "PATCH"])
-async def test_clients_are_never_given_an_old_certificate_again(
+async def test_stalled_operator_does_not_republish_the_old_service_certificate(
     world: World, method: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One operator stops for a whole recovery just as it is about to publish the certificate of the old service."""
+    """One operator stalls for a whole recovery, just before it publishes the old service's certificate."""
     monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=4 * PATIENCE))
     path = f"/api/v1/namespaces/{world.namespace}/configmaps/bank-service-identity"
     held, go = asyncio.Event(), asyncio.Event()
@@ -109,7 +112,7 @@ async def test_clients_are_never_given_an_old_certificate_again(
 
     await world.operator()
     await world.open()
-    # An operator that starts writes only what somebody else has touched.
+    # At startup, an operator rewrites only the objects that another client has changed.
     await world.api.patch(path, {"metadata": {"annotations": {"example.com/owner": "payments"}}})
     slow = await world.operator(before=stop)
     async with asyncio.timeout(PATIENCE):
@@ -127,7 +130,7 @@ async def test_clients_are_never_given_an_old_certificate_again(
 
 
 class Rendezvous:
-    """Holds a write of the status up until another comes, for a moment: then each of the two operators wins in turn."""
+    """Briefly delays a status write until the other operator also writes. The two operators take turns to win."""
 
     def __init__(self) -> None:
         self._waiting: asyncio.Future[Call] | None = None
@@ -135,7 +138,7 @@ class Rendezvous:
         self._meetings = 0
 
     async def meet(self, who: int, call: Call) -> None:
-        """Wait for a write of the other one, and where it is the other's turn, for its answer."""
+        """Wait for the other operator's write. If it is that operator's turn, also wait for its response."""
         if not writes_status(call):
             return
         if self._waiting is not None and not self._waiting.done() and self._first is not None:
@@ -156,17 +159,17 @@ class Rendezvous:
 async def _answered(call: Call) -> None:
     with suppress(TimeoutError):
         async with asyncio.timeout(5):
-            while not call.status:  # noqa: ASYNC110 - a proxy tells only those who wait for any call
+            while not call.status:  # noqa: ASYNC110 - the proxy has no event for a single call
                 await asyncio.sleep(0.005)
 
 
 def writes_status(call: Call) -> bool:
-    """Whether a request is a swap of the status."""
+    """Return whether a request is a compare-and-swap of the status."""
     return call.method == "PUT" and call.path.endswith("/status")
 
 
 def went_on_after_losing(operator: RunningOperator) -> list[str]:
-    """Writes, but for the swap itself, that followed a lost swap without all having been looked at again."""
+    """Return the writes, except status writes, that followed a status conflict without a new observation."""
     wrong, lost = [], False
     for call in operator.proxy.calls:
         if call.method == "GET" and call.path.endswith("/pods") and not call.watches:
@@ -179,7 +182,7 @@ def went_on_after_losing(operator: RunningOperator) -> list[str]:
 
 
 def _is_to_lose(pod: Raw) -> bool:
-    """Whether a pod is the candidate on the last of three volumes: where all ledgers are the same, the first wins."""
+    """Return whether a pod is the candidate on the last of three volumes. Among equal ledgers, the first one wins."""
     claims = [volume.get("persistentVolumeClaim", {}).get("claimName", "") for volume in pod["spec"]["volumes"]]
     return pod["metadata"]["labels"][labels.ROLE] == labels.Role.CANDIDATE.value and any(
         claim.endswith("-2") for claim in claims

@@ -1,4 +1,4 @@
-"""Waiting for a network with kubectl, on what a real API server makes of its status."""
+"""Tests `kubectl wait` on network statuses that a real API server has stored."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def _wait(control_plane: ControlPlane, namespace: str, condition: str, seconds: 
         ("approval required", "Reconciling=false", True),
     ],
 )
-async def test_kubectl_wait(
+async def test_kubectl_wait_succeeds_only_if_the_condition_holds(
     control_plane: ControlPlane, gateway: Gateway, namespace: str, name: str, condition: str, over: bool
 ) -> None:
     await _bank(control_plane, gateway, namespace, BY_NAME[name])

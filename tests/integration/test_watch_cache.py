@@ -1,4 +1,4 @@
-"""What the watches have shown is enough to let a network be, and for nothing else."""
+"""The operator uses the watch cache only to confirm that a network is idle."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from integration.world.world import World
 
 
 def reads_of_one_network(calls: list[Call]) -> list[str]:
-    """Those that are not the lists that watches begin with, which ask for a hundred at a time."""
+    """Return the requests about a network, except the initial lists of watches, which have a limit of 100."""
     return [str(call) for call in calls if about_network(call) and call.query.get("limit") != "100"]
 
 
 async def left_at_rest(world: World) -> None:
-    """Open a network, and end its operator once the status lacks nothing, not even the last signature."""
+    """Open a network, and kill its operator when the status is up to date, including the last signature."""
     first = await world.operator()
     await world.open(nodes=1)
     await rested(first)
@@ -32,7 +32,7 @@ async def left_at_rest(world: World) -> None:
     await first.kill()
 
 
-async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_sees_drift(world: World) -> None:
+async def test_restarted_operator_sends_no_requests_for_an_idle_network_but_repairs_drift(world: World) -> None:
     await left_at_rest(world)
 
     second = await world.operator()
@@ -46,8 +46,8 @@ async def test_an_operator_that_starts_asks_nothing_about_a_network_at_rest_and_
 
 
 @pytest.mark.extended
-async def test_a_cache_that_is_wrong_leads_to_fresh_reads_and_to_nothing_else(world: World) -> None:
-    """The list that the watch of pods begins with says that the only node has ended."""
+async def test_incorrect_cache_causes_fresh_reads_but_no_writes(world: World) -> None:
+    """The initial list of the pod watch falsely reports that the only node has terminated."""
 
     async def tell_of_an_end(call: Call) -> None:
         if call.path.endswith("/pods") and call.query.get("limit") == "100":

@@ -60,26 +60,28 @@ class Consortium(Protocol):
     async def delete_row(self, name: str) -> None: ...
 
 
-def observed(said: NodeAnswers, names: dict[str, str], services: dict[str, str], last_write: TxID | None) -> Observed:
+def observed(
+    responses: NodeAnswers, names: dict[str, str], services: dict[str, str], last_write: TxID | None
+) -> Observed:
     """Summarise a node's responses. `names` maps node IDs to node names, and `services` maps public keys to them."""
-    state = said.startup_state(Command.JOIN)  # Only joiners are observed before they are in a service.
-    if said.network is None or said.consensus is None:
-        return Observed(state, store_not_ready=said.store_not_ready)
-    commit, created = said.commit, said.network.create_tx_id
+    state = responses.startup_state(Command.JOIN)  # Only joiners are observed before they are in a service.
+    if responses.network is None or responses.consensus is None:
+        return Observed(state, store_not_ready=responses.store_not_ready)
+    commit, created = responses.commit, responses.network.create_tx_id
     return Observed(
         state=state,
-        service=said.network.service_status,
-        recoveries=said.network.recovery_count,
-        knows_primary=said.network.primary_id is not None,
-        configuration=frozenset(names[one] for one in said.consensus.configs[-1].nodes)
-        if said.consensus.configs
+        service=responses.network.service_status,
+        recoveries=responses.network.recovery_count,
+        knows_primary=responses.network.primary_id is not None,
+        configuration=frozenset(names[one] for one in responses.consensus.configs[-1].nodes)
+        if responses.consensus.configs
         else frozenset(),
-        rows=frozenset((names[row.node_id], row.status) for row in said.nodes),
-        open_to_clients=said.ready_app,
+        rows=frozenset((names[row.node_id], row.status) for row in responses.nodes),
+        open_to_clients=responses.ready_app,
         has_last_write=commit is not None and commit >= last_write if last_write is not None else None,
         created_after_last_write=created is not None and created > last_write if last_write is not None else None,
-        removable=frozenset(names[one] for one in said.removable),
-        previous=services[said.previous_identity_key] if said.previous_identity_key is not None else None,
+        removable=frozenset(names[one] for one in responses.removable),
+        previous=services[responses.previous_identity_key] if responses.previous_identity_key is not None else None,
     )
 
 
@@ -203,8 +205,8 @@ class Simulated:
         found: list[RunningNode] = []
 
         async def agreed() -> bool:
-            said = [(await self._ask(one)).network for one in self.living.values()]
-            ids = [one.primary_id for one in said if one is not None and one.primary_id is not None]
+            responses = [(await self._ask(one)).network for one in self.living.values()]
+            ids = [one.primary_id for one in responses if one is not None and one.primary_id is not None]
             most = max(ids, key=ids.count, default="")
             found[:] = [one for one in self.living.values() if one.node.node_id == most]
             return bool(found) and 2 * ids.count(most) >= len(ids)
@@ -216,7 +218,7 @@ class Simulated:
         host, _, port = one.node.address("operator").rpartition(":")
         return await ask(host, int(port), expected_node_id=None, timeout=5.0)
 
-    async def _made(self, name: str) -> None:
+    async def _record_service(self, name: str) -> None:
         one = self.sandbox.nodes[name]
         await self.sandbox.serving(one)
         network = (await self._ask(one)).network
@@ -224,7 +226,7 @@ class Simulated:
         self.services[network.service_key] = name
 
     async def start(self, name: str) -> None:
-        await self._made((await self.sandbox.start(name)).name)
+        await self._record_service((await self.sandbox.start(name)).name)
 
     async def join(self, name: str, target: str) -> None:
         await self.sandbox.join(name, self.sandbox.nodes[target])
@@ -268,7 +270,7 @@ class Simulated:
         old = self.sandbox.nodes[of]
         self.previous_certificate = (old.directory / "service_cert.pem").read_text()
         await self.sandbox.recover(name, self.previous_certificate, ledger=old.ledger)
-        await self._made(name)
+        await self._record_service(name)
 
     async def submit_shares(self) -> None:
         await self.sandbox.submit_shares(await self._leading())
@@ -281,9 +283,11 @@ class Simulated:
     async def quiet(self) -> bool:
         """Return whether every node that knows a primary has committed all its entries."""
         for one in self.living.values():
-            said = await self._ask(one)
-            primary = said.network.primary_id if said.network is not None else None
-            if primary is not None and (said.commit is None or said.commit.seqno != one.node.store.current.seqno):
+            responses = await self._ask(one)
+            primary = responses.network.primary_id if responses.network is not None else None
+            if primary is not None and (
+                responses.commit is None or responses.commit.seqno != one.node.store.current.seqno
+            ):
                 return False
         return True
 

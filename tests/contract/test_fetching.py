@@ -38,13 +38,13 @@ from unit.stage.volumes import names, plan, plan_json, silent
 
 
 @pytest.fixture(autouse=True)
-def _nodes_may_be_slow(monkeypatch: pytest.MonkeyPatch) -> None:
+def _long_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Set timeouts that exceed the test's time limit, so that waiting for an unresponsive node fails the test."""
     monkeypatch.setattr(node_files, "BRIEF", node_files.Patience(connection=3600, answer=3600, better=0.1))
 
 
 @pytest.fixture
-def mute() -> Iterator[str]:
+def unresponsive() -> Iterator[str]:
     """The address of a server that accepts connections and never responds."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         yield f"127.0.0.1:{listening.getsockname()[1]}"
@@ -61,7 +61,7 @@ class Service:
     seqno: int
     snapshot: Path
     root: Path
-    asked: list[HistoryRequest] = field(default_factory=list)
+    sender_requests: list[HistoryRequest] = field(default_factory=list)
 
     @property
     def address(self) -> str:
@@ -84,7 +84,7 @@ class Service:
         return plan(generation, "Join", serviceCertificate=certificate, **sized, history={**known, **history})
 
     def send(self, request: HistoryRequest, generation: Path) -> bool:
-        self.asked.append(request)
+        self.sender_requests.append(request)
         return Carried(self.root / "source")(request, generation)
 
     async def staged(self, volume: Path, joiner: StagePlan) -> int | None:
@@ -106,13 +106,13 @@ class Service:
 
         Return the seqno after which each request to the sender starts.
         """
-        self.asked.clear()
+        self.sender_requests.clear()
         joiner = self.joiner(0, chunkSources=list(sources or [self.address]))
         await asyncio.to_thread(backfill, volume, volume, joiner, silent, Reading(), self.send)
         sent = read_lineage([self.root / "source" / "gen-0" / "ledger"]).committed
         expected = {file.path.name: file.path.read_bytes() for file in sent if file.first <= self.seqno}
         assert {path.name: path.read_bytes() for path in (volume / "gen-0" / "history").iterdir()} == expected
-        return [request.after for request in self.asked]
+        return [request.after for request in self.sender_requests]
 
 
 async def serving(sandbox: Sandbox, *features: str) -> Service:
@@ -138,11 +138,11 @@ def damage(path: Path) -> None:
 
 @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
 async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
-    sandbox: Sandbox, version: str, mute: str
+    sandbox: Sandbox, version: str, unresponsive: str
 ) -> None:
     sandbox.build = Build.of(version)
     service = await serving(sandbox)
-    sources = [mute, DEAD, service.node.node.address("operator"), service.address]
+    sources = [unresponsive, DEAD, service.node.node.address("operator"), service.address]
     used, new = service.volume("used"), sandbox.root / "new"
 
     assert await service.staged(used, service.joiner(1, snapshotSources=sources)) == service.seqno
@@ -150,7 +150,7 @@ async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
     assert last_contiguous_seqno(used / "gen-1" / "history") == service.seqno
     assert await service.staged(new, service.joiner(0, snapshotSources=sources)) == service.seqno
     assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == service.snapshot.read_bytes()
-    assert (names(new / "gen-0" / "history"), service.asked) == (set(), [])
+    assert (names(new / "gen-0" / "history"), service.sender_requests) == (set(), [])
 
 
 @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
@@ -181,30 +181,30 @@ async def test_used_volume_accepts_only_a_recent_snapshot_that_its_ledger_proves
     before, _ = snapshots_of(service.node)[-2]
     damage(service.snapshot)
     assert await service.staged(used := service.volume("a"), service.joiner(1)) == before
-    assert (last_contiguous_seqno(used / "gen-1" / "history"), service.asked) == (before, [])
+    assert (last_contiguous_seqno(used / "gen-1" / "history"), service.sender_requests) == (before, [])
     for bound in ("recentSnapshot", "leastSnapshot"):
         joiner = service.joiner(1, None, **{bound: before + 1})
         assert await service.staged(service.volume(bound), joiner) == service.seqno
-        assert service.asked.pop().part is Part.ALL
+        assert service.sender_requests.pop().part is Part.ALL
 
 
 async def test_newer_snapshot_is_fetched_only_if_it_saves_more_bytes_than_its_size(sandbox: Sandbox) -> None:
     service = await serving(sandbox)
 
-    async def staged_beside_own(name: str) -> int | None:
+    async def stage_with_local_snapshot(name: str) -> int | None:
         (snapshots := service.volume(name) / "gen-0" / "snapshots").mkdir()
         shutil.copy(service.snapshot, snapshots)
         return await service.staged(sandbox.root / name, service.joiner(1))
 
     newest, _ = await another_snapshot(sandbox, service.node)
-    assert await staged_beside_own("little") == service.seqno
-    while sum(file.path.stat().st_size for file in _after(service)) <= service.snapshot.stat().st_size:
+    assert await stage_with_local_snapshot("little") == service.seqno
+    while sum(file.path.stat().st_size for file in _chunks_after_snapshot(service)) <= service.snapshot.stat().st_size:
         newest, _ = await another_snapshot(sandbox, service.node)
-    assert await staged_beside_own("much") == newest
-    assert service.asked == []
+    assert await stage_with_local_snapshot("much") == newest
+    assert service.sender_requests == []
 
 
-def _after(service: Service) -> list[LedgerFile]:
+def _chunks_after_snapshot(service: Service) -> list[LedgerFile]:
     return [file for file in read_lineage([service.node.ledger]).committed if file.first > service.seqno]
 
 
@@ -218,9 +218,9 @@ async def test_new_volume_falls_back_to_a_sender_if_it_cannot_use_a_fetched_snap
         "nobody knows its size": service.joiner(0, size=None),
     }
     for why, joiner in cases.items():
-        service.asked.clear()
+        service.sender_requests.clear()
         await service.staged(sandbox.root / why, joiner)
-        assert [request.part for request in service.asked[:1]] == [Part.SNAPSHOT], why
+        assert [request.part for request in service.sender_requests[:1]] == [Part.SNAPSHOT], why
 
 
 async def test_backfill_needs_no_sender_if_the_chunks_and_snapshot_evidence_are_available(
@@ -272,8 +272,8 @@ async def test_files_from_an_unendorsed_peer_are_accepted_only_if_the_local_ledg
     service = await serving(sandbox, "LedgerChunkRead")
     stranger, new = service.node.node.address("unendorsed"), sandbox.root / "new"
     assert await service.staged(service.volume("used"), service.joiner(1, snapshotSources=[stranger])) == service.seqno
-    assert service.asked == []
+    assert service.sender_requests == []
     assert await service.staged(new, service.joiner(0, snapshotSources=[stranger])) == service.seqno
-    assert [request.part for request in service.asked] == [Part.SNAPSHOT]
+    assert [request.part for request in service.sender_requests] == [Part.SNAPSHOT]
     service.trust(new)
     assert await service.backfilled(new, stranger) == [0]

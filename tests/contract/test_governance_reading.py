@@ -27,17 +27,17 @@ async def sandbox(tmp_path: Path) -> AsyncIterator[Sandbox]:
     await made.close()
 
 
-async def said_by(node: RunningNode) -> GovernanceState:
+async def read_governance(node: RunningNode) -> GovernanceState:
     host, _, port = node.node.address("operator").rpartition(":")
-    said = await ask_governance(host, int(port), expected_node_id=node.node.node_id, timeout=10)
-    assert said.problem == ""
-    return said
+    state = await ask_governance(host, int(port), expected_node_id=node.node.node_id, timeout=10)
+    assert state.problem == ""
+    return state
 
 
 async def test_governance_state_follows_changes_to_members_proposals_and_ballots(sandbox: Sandbox) -> None:
     node = await sandbox.start()
     await sandbox.serving(node)
-    before = await said_by(node)
+    before = await read_governance(node)
     assert (before.service_status, before.recovery_threshold, before.proposals) == ("Opening", 1, ())
     assert {member.member_id: (member.status, member.recovers) for member in before.members} == {
         ALICE.member_id: ("Accepted", True),
@@ -50,15 +50,15 @@ async def test_governance_state_follows_changes_to_members_proposals_and_ballots
         for member in (ALICE, BOB):
             await client.activate(member)
         made = await client.propose(ALICE, [opening])
-        [unvoted] = (await said_by(node)).proposals
+        [unvoted] = (await read_governance(node)).proposals
         assert (unvoted.proposal_id, unvoted.proposer_id, unvoted.state) == (made.proposal_id, ALICE.member_id, "Open")
         assert (unvoted.ballots, unvoted.actions) == (frozenset(), (opening,))
         await client.vote(BOB, made.proposal_id)
-        said = await said_by(node)
-        assert [one.ballots for one in said.proposals] == [frozenset({BOB.member_id})]
-        assert [m.status for m in said.members if m.member_id != CAROL.member_id] == ["Active", "Active"]
+        state = await read_governance(node)
+        assert [one.ballots for one in state.proposals] == [frozenset({BOB.member_id})]
+        assert [m.status for m in state.members if m.member_id != CAROL.member_id] == ["Active", "Active"]
         await client.vote(ALICE, made.proposal_id)
-    after = await said_by(node)
+    after = await read_governance(node)
     assert (after.service_status, after.proposals) == ("Open", ())
 
 

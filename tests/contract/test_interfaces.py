@@ -23,7 +23,7 @@ def interfaces(host: str, **more: Any) -> dict[str, Any]:
     }
 
 
-async def pair(sandbox: Sandbox, **more: Any) -> list[RunningNode]:
+async def start_two_nodes(sandbox: Sandbox, **more: Any) -> list[RunningNode]:
     hosts = [sandbox.new_host(), sandbox.new_host()]
     first = await sandbox.start("n0", host=hosts[0], network=interfaces(hosts[0], **more))
     await sandbox.serving(first)
@@ -33,14 +33,14 @@ async def pair(sandbox: Sandbox, **more: Any) -> list[RunningNode]:
 
 
 async def test_backup_with_redirections_redirects_writes_to_the_primary(sandbox: Sandbox) -> None:
-    first, backup = await pair(sandbox, **TO_PRIMARY)
+    first, backup = await start_two_nodes(sandbox, **TO_PRIMARY)
     answer = await backup.ask(PROPOSAL, interface="primary", method="POST", content=b"")
     assert answer.status_code == 307
     assert answer.headers["location"] == f"https://{first.node.address('primary')}{PROPOSAL}"
 
 
 async def test_backup_with_redirections_returns_503_without_a_primary(sandbox: Sandbox) -> None:
-    first, backup = await pair(sandbox, **TO_PRIMARY)
+    first, backup = await start_two_nodes(sandbox, **TO_PRIMARY)
     first.node.kill()
 
     async def alone() -> bool:
@@ -52,7 +52,7 @@ async def test_backup_with_redirections_returns_503_without_a_primary(sandbox: S
 
 
 async def test_only_accepted_endpoints_are_served(sandbox: Sandbox) -> None:
-    first, _ = await pair(sandbox, accepted_endpoints=["/node/join", "/node/st.*"])
+    first, _ = await start_two_nodes(sandbox, accepted_endpoints=["/node/join", "/node/st.*"])
     assert (await first.ask("/node/state", interface="primary")).status_code == 200
     assert (await first.ask("/node/network", interface="primary")).status_code == 503
 
@@ -70,7 +70,7 @@ async def test_only_accepted_endpoints_are_served(sandbox: Sandbox) -> None:
 async def test_endpoints_are_accepted_by_their_declared_paths(
     sandbox: Sandbox, method: str, path: str, status: int
 ) -> None:
-    first, _ = await pair(sandbox, accepted_endpoints=["/node/join", "/node/network/nodes/(self|abc)"])
+    first, _ = await start_two_nodes(sandbox, accepted_endpoints=["/node/join", "/node/network/nodes/(self|abc)"])
     assert (await first.ask(path, interface="primary", method=method)).status_code == status
 
 

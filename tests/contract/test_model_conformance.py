@@ -39,7 +39,7 @@ SCRIPTS: dict[str, tuple[tuple[str, ...], ...]] = {
 }  # fmt: skip
 
 
-async def _do(one: Consortium, step: tuple[str, ...]) -> None:
+async def _apply_step(one: Consortium, step: tuple[str, ...]) -> None:
     what, *names = step
     if what in ("trust", "remove"):
         await one.change(**{what: names})
@@ -69,14 +69,14 @@ async def _compare(script: tuple[tuple[str, ...], ...], sandbox: Sandbox) -> Non
             # On a busy host, simulated nodes hold extra elections. Use their leader's name, so that the model loses the
             # same node.
             step = tuple([await simulated.name_of_leader() if word == "leader" else word for word in scripted])
-            await _do(model, step)
-            await _do(simulated, step)
-            await _come_to(simulated, model.observe(), step)
+            await _apply_step(model, step)
+            await _apply_step(simulated, step)
+            await _assert_converges(simulated, model.observe(), step)
     finally:
         await sandbox.close()
 
 
-async def _come_to(simulated: Simulated, expected: dict[str, Observed], step: tuple[str, ...]) -> None:
+async def _assert_converges(simulated: Simulated, expected: dict[str, Observed], step: tuple[str, ...]) -> None:
     differ = [""]
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(20):

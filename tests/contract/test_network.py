@@ -18,7 +18,7 @@ pytestmark = pytest.mark.extended
 CHUNK: Action = gov_api.trigger_ledger_chunk()
 
 
-async def three(sandbox: Sandbox) -> list[RunningNode]:
+async def open_three_nodes(sandbox: Sandbox) -> list[RunningNode]:
     """Open a service, and return its three nodes with the primary first."""
     first = await sandbox.start("n0")
     await sandbox.serving(first)
@@ -50,7 +50,7 @@ async def _commit(node: RunningNode) -> tuple[int, int]:
     return int(view), int(seqno)
 
 
-async def _some_leader(nodes: list[RunningNode]) -> RunningNode:
+async def _until_leader_elected(nodes: list[RunningNode]) -> RunningNode:
     found: list[RunningNode] = []
 
     async def elected() -> bool:
@@ -63,7 +63,7 @@ async def _some_leader(nodes: list[RunningNode]) -> RunningNode:
 
 
 async def test_transaction_committed_on_the_primary_commits_on_all_nodes(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     passed = await sandbox.propose(nodes[0], CHUNK)
     for one in nodes:
 
@@ -86,7 +86,7 @@ async def test_the_service_signs_on_the_curve_of_its_first_node(sandbox: Sandbox
 
 
 async def test_committed_chunks_are_the_same_on_all_nodes(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     await sandbox.propose(nodes[0], CHUNK)
     await sandbox.propose(nodes[0], CHUNK)
 
@@ -100,13 +100,13 @@ async def test_committed_chunks_are_the_same_on_all_nodes(sandbox: Sandbox) -> N
 
 
 async def test_a_write_on_a_backup_is_answered_by_the_primary(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     await sandbox.propose(nodes[2], CHUNK)
     assert (await _consensus(nodes[2]))["leadership_state"] == "Follower"
 
 
 async def test_primary_keeps_committing_after_a_minority_is_killed(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     view = (await _consensus(nodes[0]))["current_view"]
     nodes[2].node.kill()
     await sandbox.propose(nodes[0], CHUNK)
@@ -115,19 +115,19 @@ async def test_primary_keeps_committing_after_a_minority_is_killed(sandbox: Sand
 
 
 async def test_new_primary_is_elected_after_the_primary_is_killed(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     before = await _commit(nodes[1])
     nodes[0].node.kill()
-    leader = await _some_leader(nodes[1:])
+    leader = await _until_leader_elected(nodes[1:])
     await sandbox.propose(leader, CHUNK)
     assert await _commit(leader) > before
     assert (await _commit(leader))[0] > before[0]
 
 
 async def test_new_primary_commits_in_its_view_without_a_client_write(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     nodes[0].node.kill()
-    leader = await _some_leader(nodes[1:])
+    leader = await _until_leader_elected(nodes[1:])
 
     async def committed_in_its_view() -> bool:
         return (await _commit(leader))[0] == (await _consensus(leader))["current_view"]
@@ -138,7 +138,7 @@ async def test_new_primary_commits_in_its_view_without_a_client_write(sandbox: S
 async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
     """The survivor leads for one election timeout, then is a candidate with a growing view. It still reports ready."""
     sandbox.election_timeout = 3.0  # allows a busy host enough time between the kill and the proposal
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     survivor = nodes[0]
     killed = time.monotonic()
     for one in nodes[1:]:
@@ -174,14 +174,14 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
 
 async def test_an_isolated_primary_steps_down_and_its_branch_is_lost(sandbox: Sandbox) -> None:
     """It appends and signs for one election timeout. The other nodes commit in a later view, so their branch wins."""
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     isolated, others = nodes[0], nodes[1:]
     for one in others:
         isolated.node.links.cut.add(one.node.node_id)
         one.node.links.cut.add(isolated.node.node_id)
     async with await sandbox.client(isolated) as client:
         lost = await client.propose(sandbox.members[0], [CHUNK])
-    leader = await _some_leader(others)
+    leader = await _until_leader_elected(others)
     kept = await sandbox.propose(leader, CHUNK)
 
     async def stepped_down() -> bool:
@@ -207,19 +207,19 @@ async def test_open_connection_loses_session_consistency_when_the_view_changes(s
 
     from contract.sandbox import UNVERIFIED
 
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     url = f"https://{nodes[1].node.address('operator')}/node/state"
     async with httpx.AsyncClient(verify=UNVERIFIED, trust_env=False) as client:
         assert (await client.get(url)).status_code == 200
         nodes[0].node.kill()
-        await _some_leader(nodes[1:])
+        await _until_leader_elected(nodes[1:])
         lost = await client.get(url)
         assert (lost.status_code, lost.json()["error"]["code"]) == (500, "SessionConsistencyLost")
         assert (await client.get(url)).status_code == 200  # on a new connection
 
 
 async def test_row_of_a_removed_backup_can_be_deleted(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     gone = nodes[2].node.node_id
     await sandbox.propose(nodes[0], gov_api.remove_node(gone))
 
@@ -239,12 +239,12 @@ async def _unknown(node: RunningNode, node_id: str) -> bool:
 
 
 async def test_removed_primary_retires_and_another_node_is_elected(sandbox: Sandbox) -> None:
-    nodes = await three(sandbox)
+    nodes = await open_three_nodes(sandbox)
     await sandbox.propose(nodes[0], gov_api.remove_node(nodes[0].node.node_id))
-    await _some_leader(nodes[1:])
-    await until(lambda: _silent(nodes[0]))
+    await _until_leader_elected(nodes[1:])
+    await until(lambda: _is_retired(nodes[0]))
 
 
-async def _silent(node: RunningNode) -> bool:
+async def _is_retired(node: RunningNode) -> bool:
     details = await _consensus(node)
     return details.get("retirement_phase") == "RetiredCommitted"

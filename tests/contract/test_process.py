@@ -29,7 +29,7 @@ TESTS = Path(__file__).parents[1]
 
 
 @dataclass
-class Ended:
+class ExitResult:
     code: int
     stderr: str
 
@@ -42,7 +42,7 @@ class Processes:
         self.program = ["-m", "simulator"]
         self._running: list[asyncio.subprocess.Process] = []
 
-    def play(self, version: str) -> None:
+    def use_version(self, version: str) -> None:
         """Run later processes, and the nodes of the sandbox, as this version of CCF."""
         self.sandbox.build = Build.of(version)
         self.program = ["-c", f"from simulator.command_line import Build, main; main(Build.of({version!r}))"]
@@ -65,15 +65,15 @@ class Processes:
         self._running.append(process)
         return process
 
-    async def end(self, *arguments: str, **environment: str) -> Ended:
+    async def run_until_exit(self, *arguments: str, **environment: str) -> ExitResult:
         process = await self.run(*arguments, **environment)
         return await self.ended(process)
 
-    async def ended(self, process: asyncio.subprocess.Process) -> Ended:
+    async def ended(self, process: asyncio.subprocess.Process) -> ExitResult:
         async with asyncio.timeout(60):
             _, stderr = await process.communicate()
         assert process.returncode is not None
-        return Ended(process.returncode, stderr.decode())
+        return ExitResult(process.returncode, stderr.decode())
 
     async def stop(self) -> None:
         for process in self._running:
@@ -126,7 +126,7 @@ SIGABRT = -signal.SIGABRT  # 134 in a container
 
 async def test_check_accepts_a_valid_config_and_writes_no_pid_file(processes: Processes) -> None:
     config = processes.write(start_configuration(processes.sandbox, "127.0.0.1"))
-    assert (await processes.end("--config", str(config), "--check")).code == 0
+    assert (await processes.run_until_exit("--config", str(config), "--check")).code == 0
     assert not (processes.sandbox.root / "n0" / "node.pid").exists()
 
 
@@ -144,7 +144,7 @@ async def test_check_accepts_a_valid_config_and_writes_no_pid_file(processes: Pr
 async def test_config_that_violates_the_schema_aborts_the_node(processes: Processes, wrong: dict[str, Any]) -> None:
     good = start_configuration(processes.sandbox, "127.0.0.1")
     config = processes.write({**good, **wrong})
-    ended = await processes.end("--config", str(config), "--check")
+    ended = await processes.run_until_exit("--config", str(config), "--check")
     assert ended.code == SIGABRT
     assert "terminate called" in ended.stderr
 
@@ -152,7 +152,7 @@ async def test_config_that_violates_the_schema_aborts_the_node(processes: Proces
 async def test_unknown_keys_of_an_interface_are_tolerated(processes: Processes) -> None:
     good = start_configuration(processes.sandbox, "127.0.0.1")
     good["network"]["rpc_interfaces"]["primary"]["of_another_version"] = 1
-    assert (await processes.end("--config", str(processes.write(good)), "--check")).code == 0
+    assert (await processes.run_until_exit("--config", str(processes.write(good)), "--check")).code == 0
 
 
 async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
@@ -167,30 +167,30 @@ async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
 async def test_node_exits_if_its_pid_file_already_exists(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     (processes.sandbox.root / "n0" / "node.pid").write_text("1")
-    assert (await processes.end("--config", str(processes.write(config)))).code == 103
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 103
 
 
 async def test_start_refuses_a_non_empty_ledger_directory(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     (processes.sandbox.root / "n0" / "ledger" / "lost+found").mkdir(parents=True)
-    assert (await processes.end("--config", str(processes.write(config)))).code == 105
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 105
 
 
 async def test_start_refuses_a_threshold_that_members_cannot_meet(processes: Processes) -> None:
     command = start_command(processes.sandbox, threshold=2)
     config = processes.sandbox.configuration("n0", command, processes.sandbox.new_host())
-    assert (await processes.end("--config", str(processes.write(config)))).code == 105
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 105
 
 
 async def test_join_needs_the_service_certificate(processes: Processes) -> None:
     join = {"type": "Join", "join": {"target_rpc_address": "127.0.0.1:1"}}
     config = processes.sandbox.configuration("j0", join, processes.sandbox.new_host())
-    assert (await processes.end("--config", str(processes.write(config)))).code == 255
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 255
 
 
 @pytest.mark.parametrize(("version", "code"), [("7.0.20", SIGABRT), ("7.0.21", 1)])
 async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes, version: str, code: int) -> None:
-    processes.play(version)
+    processes.use_version(version)
     sandbox = processes.sandbox
     service = await sandbox.start()
     await sandbox.serving(service)
@@ -198,7 +198,7 @@ async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes,
     config = sandbox.configuration("j0", join, sandbox.new_host())
     (sandbox.root / "j0" / "service_cert.pem").write_text(await service.service_certificate())
 
-    ended = await processes.end("--config", str(processes.write(config)), CCF_SIM_HOST_DATA="ab" * 32)
+    ended = await processes.run_until_exit("--config", str(processes.write(config)), CCF_SIM_HOST_DATA="ab" * 32)
 
     assert (ended.code, refused_attestation(failure_in(ended.stderr))) == (code, RefusedAttestation.OTHER)
 
@@ -206,13 +206,13 @@ async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes,
 async def test_recover_aborts_without_the_previous_identity(processes: Processes) -> None:
     recover = {"type": "Recover", "recover": {"previous_service_identity_file": "/nowhere.pem"}}
     config = processes.sandbox.configuration("r0", recover, processes.sandbox.new_host())
-    assert (await processes.end("--config", str(processes.write(config)))).code == SIGABRT
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == SIGABRT
 
 
 async def test_a_port_in_use_aborts(processes: Processes) -> None:
     running = await processes.sandbox.start()
     config = processes.sandbox.configuration("n1", start_command(processes.sandbox), running.host)
-    ended = await processes.end("--config", str(processes.write(config)))
+    ended = await processes.run_until_exit("--config", str(processes.write(config)))
     assert ended.code == SIGABRT
     assert "bind" in ended.stderr
 
@@ -237,10 +237,10 @@ async def test_sigterm_stops_a_node_that_still_waits_for_its_config(processes: P
     """The node needs a handler, because PID 1 in a container does not receive the signal without one."""
     process = await processes.run("--config", str(processes.sandbox.root / "never.json"), "--config-timeout", "10m")
 
-    async def hears() -> bool:
+    async def has_handler() -> bool:
         return _catches(process.pid, signal.SIGTERM)
 
-    await until(hears)
+    await until(has_handler)
     process.send_signal(signal.SIGTERM)
     assert (await processes.ended(process)).code == 0
 
@@ -263,12 +263,12 @@ async def test_ignore_first_sigterm_turns_the_first_sigterm_into_a_stop_notice(p
 
 async def test_injected_fault_crashes_the_node_at_the_chosen_phase(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
-    ended = await processes.end("--config", str(processes.write(config)), CCF_SIM_CRASH_AT="created")
+    ended = await processes.run_until_exit("--config", str(processes.write(config)), CCF_SIM_CRASH_AT="created")
     assert ended.code == -signal.SIGKILL
 
 
 async def test_an_unknown_argument_is_refused(processes: Processes) -> None:
-    assert 100 <= (await processes.end("--enclave-file", "x")).code <= 127
+    assert 100 <= (await processes.run_until_exit("--enclave-file", "x")).code <= 127
 
 
 class ProcessNetwork:
@@ -324,7 +324,7 @@ class ProcessNetwork:
 
 
 async def test_three_processes_commit_after_one_is_killed_but_not_after_two(processes: Processes) -> None:
-    processes.play(DEV5)  # with pre-votes, the view of an isolated node does not grow
+    processes.use_version(DEV5)  # with pre-votes, the view of an isolated node does not grow
     processes.sandbox.election_timeout = 3.0  # longer than any process is delayed
     network = ProcessNetwork(processes)
     await network.up()

@@ -16,7 +16,7 @@ from simulator import identity
 pytestmark = pytest.mark.extended
 
 
-async def _two(sandbox: Sandbox) -> list[RunningNode]:
+async def _open_two_nodes(sandbox: Sandbox) -> list[RunningNode]:
     """An open service of two nodes."""
     first = await sandbox.start("n0")
     await sandbox.serving(first)
@@ -27,7 +27,7 @@ async def _two(sandbox: Sandbox) -> list[RunningNode]:
     return [first, second]
 
 
-async def _shown(node: RunningNode, interface: str) -> str:
+async def _served_certificate(node: RunningNode, interface: str) -> str:
     host, _, port = node.node.address(interface).rpartition(":")
     return await asyncio.to_thread(ssl.get_server_certificate, (host, int(port)))
 
@@ -38,7 +38,7 @@ def _days(pem: str) -> int:
 
 
 async def test_the_renewed_service_certificate_has_the_same_key(sandbox: Sandbox) -> None:
-    nodes = await _two(sandbox)
+    nodes = await _open_two_nodes(sandbox)
     before = await nodes[0].service_certificate()
     now = gov_api.certificate_time(time.time())
     await sandbox.propose(nodes[0], gov_api.set_service_certificate_validity(now, 200))
@@ -54,12 +54,12 @@ async def test_the_renewed_service_certificate_has_the_same_key(sandbox: Sandbox
 
 
 async def test_renewed_node_certificates_are_shown_on_every_interface(sandbox: Sandbox) -> None:
-    nodes = await _two(sandbox)
+    nodes = await _open_two_nodes(sandbox)
     now = gov_api.certificate_time(time.time())
     await sandbox.propose(nodes[0], gov_api.set_all_nodes_certificate_validity(now, 100))
 
     async def renewed() -> bool:
-        shown = [await _shown(node, interface) for node in nodes for interface in ("primary", "operator")]
+        shown = [await _served_certificate(node, interface) for node in nodes for interface in ("primary", "operator")]
         return {_days(one) for one in shown} == {100}
 
     await until(renewed)
@@ -68,7 +68,7 @@ async def test_renewed_node_certificates_are_shown_on_every_interface(sandbox: S
 
 
 async def test_renewal_beyond_the_maximum_validity_is_refused(sandbox: Sandbox) -> None:
-    nodes = await _two(sandbox)
+    nodes = await _open_two_nodes(sandbox)
     now = gov_api.certificate_time(time.time())
     async with await sandbox.client(nodes[0]) as client:
         proposed = await client.propose(sandbox.members[0], [gov_api.set_all_nodes_certificate_validity(now, 5000)])
@@ -78,7 +78,7 @@ async def test_renewal_beyond_the_maximum_validity_is_refused(sandbox: Sandbox) 
 
 
 async def test_commits_joins_and_recovery_work_after_a_ledger_rekey(sandbox: Sandbox) -> None:
-    nodes = await _two(sandbox)
+    nodes = await _open_two_nodes(sandbox)
     await sandbox.propose(nodes[0], gov_api.trigger_ledger_rekey())
     await sandbox.propose(nodes[0], gov_api.trigger_ledger_chunk())
     third = await sandbox.join("n2", nodes[0])

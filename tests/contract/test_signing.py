@@ -20,7 +20,7 @@ async def read(*_: str) -> dict[str, Any]:
     return {"data": {name: base64.b64encode(text.encode()).decode() for name, text in DATA.items()}}
 
 
-async def right() -> None:
+async def confirm_current() -> None:
     """Confirm that the message is still current."""
 
 
@@ -29,12 +29,12 @@ async def signed(signing: OperatorMember, node: RunningNode) -> str:
     recipient = Recipient(node.host, node.node.node_id, await node.service_certificate())
     message = AcknowledgeState(node.name, OPERATOR.member_id, "token")
     try:
-        return await signing.sign(message, "ns", "secret", recipient, right)
+        return await signing.sign(message, "ns", "secret", recipient, confirm_current)
     except NotSigned as error:
         return str(error)
 
 
-def where_operators_ask(host: str) -> dict[str, Any]:
+def interfaces_with_operator_port(host: str) -> dict[str, Any]:
     node = {"endorsement": {"authority": "Node"}}
     return {
         "rpc_interfaces": {
@@ -49,9 +49,9 @@ async def test_missing_primary_is_not_recorded_as_a_refusal(tmp_path: Path) -> N
     hosts = [sandbox.new_host(), sandbox.new_host()]
     signing = OperatorMember(read)
     try:
-        first = await sandbox.start("n0", host=hosts[0], network=where_operators_ask(hosts[0]))
+        first = await sandbox.start("n0", host=hosts[0], network=interfaces_with_operator_port(hosts[0]))
         await sandbox.serving(first)
-        backup = await sandbox.join("n1", first, host=hosts[1], network=where_operators_ask(hosts[1]))
+        backup = await sandbox.join("n1", first, host=hosts[1], network=interfaces_with_operator_port(hosts[1]))
         await sandbox.serving(backup)
         assert await signed(signing, backup) == "acknowledged"
         first.node.kill()

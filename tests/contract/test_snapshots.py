@@ -159,11 +159,11 @@ async def test_joiner_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str)
     give_snapshots(sandbox, "n1")
     (sandbox.root / "n1/snapshots" / snapshot.name).write_bytes(data)
     with pytest.raises(NodeExit) as ended:
-        await _join_until_the_end(sandbox, "n1", service)
+        await _join_until_exit(sandbox, "n1", service)
     assert ended.value.code == 1
 
 
-async def _join_until_the_end(sandbox: Sandbox, name: str, service: RunningNode) -> None:
+async def _join_until_exit(sandbox: Sandbox, name: str, service: RunningNode) -> None:
     joiner = await sandbox.join(name, service)
     raise await joiner.node.wait()
 

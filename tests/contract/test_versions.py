@@ -110,15 +110,15 @@ async def test_inferred_missing_chunk_redirects_to_the_next_node_or_the_primary(
     seqno = joiner.node.startup_seqno
     assert seqno > 50
 
-    async def leads_to(node: RunningNode, since: int) -> str:
+    async def redirect_target(node: RunningNode, since: int) -> str:
         answer = await node.ask(f"/node/ledger_chunk?since={since}", interface="primary")
         return str(answer.headers.get("location", answer.status_code))
 
     before = f"https://{service.node.address('primary')}/node/ledger_chunk?since="
-    assert await leads_to(joiner, 1) == f"{before}1", "to the next node"
-    assert await leads_to(joiner, 100_000) == f"{before}100000", "to the primary"
-    assert await leads_to(service, 100_000) == "404"
-    there = await leads_to(service, 1)
+    assert await redirect_target(joiner, 1) == f"{before}1", "to the next node"
+    assert await redirect_target(joiner, 100_000) == f"{before}100000", "to the primary"
+    assert await redirect_target(service, 100_000) == "404"
+    there = await redirect_target(service, 1)
     chunk = await service.ask(there.partition(service.node.address("primary"))[2], interface="primary")
     [first] = service.ledger.glob("ledger_1-*.committed")
     assert (chunk.status_code, chunk.content) == (200, first.read_bytes())
@@ -308,15 +308,13 @@ async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(sandbox: Sandb
         shutil.copytree(service.directory / "snapshots", directory)
         (directory / newest.name).write_bytes(content)
 
-    def passes_over(version: str, damage: str) -> bool:
+    def skips(version: str, damage: str) -> bool:
         try:
             return snapshots.newest([directories[damage]], Build.of(version)) is not None
         except NodeExit:
             return False
 
-    observed = {
-        version: {one for one in directories if passes_over(version, one)} for version in (LTS, DEV5, FIRST, LATEST)
-    }
+    observed = {version: {one for one in directories if skips(version, one)} for version in (LTS, DEV5, FIRST, LATEST)}
     assert observed == {LTS: set(), DEV5: set(), FIRST: {"unproven"}, LATEST: {"unproven", "broken"}}
 
 

@@ -9,7 +9,7 @@ CHUNKS_OF_10 = {"txCount": 10}
 """A snapshot every 10 transactions also closes a ledger chunk."""
 
 
-async def forget_volumes(world: World) -> None:
+async def unlabel_volumes(world: World) -> None:
     """Remove the network label from the network's PVCs, so that the operator cannot find them."""
     claims = f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims"
     for claim in (await world.api.get(f"{claims}?labelSelector={labels.NETWORK}={NETWORK}"))["items"]:

@@ -23,7 +23,7 @@ import yaml
 from ccf_operator.kube.gateway import Gateway
 from integration.control_plane import ControlPlane, Program, controlled, running
 from integration.operator_member import SECRET, Grant, secret_of
-from integration.world.world import World, living
+from integration.world.world import World, running_world
 from members import GeneratedMember, generate_member, generate_operator_member
 from terminal import Terminal
 
@@ -74,20 +74,20 @@ def helm(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Helm:
 @pytest.fixture(scope="session")
 def control_plane(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     """The API server, with the CRDs from this checkout."""
-    with _with_definitions(binaries, tmp_path_factory.mktemp("control-plane")) as started:
+    with _with_crds(binaries, tmp_path_factory.mktemp("control-plane")) as started:
         yield started
 
 
 @pytest.fixture
 def fresh_control_plane(binaries: Path, helm: Helm, tmp_path: Path) -> Iterator[ControlPlane]:
     """A separate cluster, in which the operator has permissions for the namespace `default`."""
-    with _with_definitions(binaries, tmp_path / "fresh-control-plane") as started:
-        _must(started.kubectl("apply", "-f", "-", stdin=_rights(helm, "default")))
+    with _with_crds(binaries, tmp_path / "fresh-control-plane") as started:
+        _assert_success(started.kubectl("apply", "-f", "-", stdin=_rbac_manifests(helm, "default")))
         yield started
 
 
 @contextmanager
-def _with_definitions(binaries: Path, directory: Path) -> Iterator[ControlPlane]:
+def _with_crds(binaries: Path, directory: Path) -> Iterator[ControlPlane]:
     with running(binaries, directory, OPERATOR_USER) as started:
         started.install_crds(REPOSITORY / "crds")
         yield started
@@ -150,7 +150,7 @@ def operator_kubeconfig(
     control_plane: ControlPlane, administrator: httpx.Client, helm: Helm, namespace: str
 ) -> Iterator[Path]:
     """The kubeconfig of the operator's ServiceAccount, with the chart's RBAC permissions in the test's namespace."""
-    rights = {_path(one): one for one in yaml.load_all(_rights(helm, namespace), yaml.CSafeLoader)}
+    rights = {_path(one): one for one in yaml.load_all(_rbac_manifests(helm, namespace), yaml.CSafeLoader)}
     applied = {"content-type": "application/apply-patch+yaml"}
     for path, one in rights.items():
         query = {"fieldManager": "helm", "force": "true"}
@@ -183,7 +183,7 @@ async def world(
 ) -> AsyncIterator[World]:
     """A namespace with simulated Kubernetes nodes, in which a test can start an operator and create a network."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
-    async with living(control_plane, namespace, tmp_path, members) as begun:
+    async with running_world(control_plane, namespace, tmp_path, members) as begun:
         yield begun
 
 
@@ -202,19 +202,19 @@ def create_network(control_plane: ControlPlane, namespace: str) -> Callable[...,
         done = control_plane.kubectl(
             "create", "--namespace", namespace, "-o", "json", "-f", "-", stdin=json.dumps(manifest)
         )
-        _must(done)
+        _assert_success(done)
         answer: dict[str, Any] = json.loads(done.stdout)
         return answer
 
     return create
 
 
-def _rights(helm: Helm, namespace: str) -> str:
-    return _rights_in_placeholder(helm).replace(_PLACEHOLDER, namespace)
+def _rbac_manifests(helm: Helm, namespace: str) -> str:
+    return _rbac_template(helm).replace(_PLACEHOLDER, namespace)
 
 
 @cache
-def _rights_in_placeholder(helm: Helm) -> str:
+def _rbac_template(helm: Helm) -> str:
     """Render the RBAC objects only once, because helm takes a third of a second and most tests need them."""
     return helm(
         "template",
@@ -226,7 +226,7 @@ def _rights_in_placeholder(helm: Helm) -> str:
     )
 
 
-def _must(done: subprocess.CompletedProcess[str]) -> None:
+def _assert_success(done: subprocess.CompletedProcess[str]) -> None:
     assert done.returncode == 0, f"{done.args}: {done.stderr}"
 
 

@@ -88,7 +88,7 @@ class Program:
         except subprocess.TimeoutExpired:
             self.kill()
 
-    def last_words(self) -> str:
+    def log_tail(self) -> str:
         """Return the last lines of the log."""
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])
 
@@ -133,11 +133,11 @@ class ControlPlane:
         while True:
             for program in (self.etcd, self.api_server):
                 if program.process is None or program.process.poll() is not None:
-                    raise StartError(f"{program.name} has ended:\n{program.last_words()}")
+                    raise StartError(f"{program.name} has ended:\n{program.log_tail()}")
             if self.certificate.exists() and _ready(self.url, self.certificate, token=self.token):
                 return
             if time.monotonic() > deadline:
-                raise StartError(f"not ready in {_READY_SECONDS} s:\n{self.api_server.last_words()}")
+                raise StartError(f"not ready in {_READY_SECONDS} s:\n{self.api_server.log_tail()}")
             time.sleep(_POLL_SECONDS)
 
 
@@ -175,9 +175,9 @@ def controlled(control_plane: ControlPlane, directory: Path) -> Iterator[Program
             f"https://127.0.0.1:{port}", directory / "pki" / "kube-controller-manager.crt", path="healthz"
         ):
             if manager.process is None or manager.process.poll() is not None:
-                raise StartError(f"{manager.name} has ended:\n{manager.last_words()}")
+                raise StartError(f"{manager.name} has ended:\n{manager.log_tail()}")
             if time.monotonic() > deadline:
-                raise StartError(f"not ready in {_READY_SECONDS} s:\n{manager.last_words()}")
+                raise StartError(f"not ready in {_READY_SECONDS} s:\n{manager.log_tail()}")
             time.sleep(_POLL_SECONDS)
         yield manager
 

@@ -9,17 +9,17 @@ from integration.world.proxy import Call, Severed
 from integration.world.world import World
 
 
-class Mortal:
+class CrashingOperator:
     """Restarts an operator whenever it crashes. It crashes once at each kind of write, before it gets the response."""
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self.deaths: list[str] = []
+        self.crashes: list[str] = []
 
-    def dies_of(self, call: Call) -> str | None:
+    def crash_point(self, call: Call) -> str | None:
         """Return the kind of write if the operator should crash at this call, and otherwise None."""
         what = self._world.kind_of(call)
-        return what if call.writes and call.status < 300 and what not in self.deaths else None
+        return what if call.writes and call.status < 300 and what not in self.crashes else None
 
     async def live(self) -> None:
         """Keep restarting the operator until the task is cancelled."""
@@ -34,9 +34,9 @@ class Mortal:
             if not call.writes:
                 return
             await started.wait()
-            if died.is_set() or (what := self.dies_of(call)) is None:
+            if died.is_set() or (what := self.crash_point(call)) is None:
                 return
-            self.deaths.append(what)
+            self.crashes.append(what)
             now[0].proxy.sever()
             died.set()
             raise Severed

@@ -84,7 +84,7 @@ def _handler(store: FaultyStore, address: str) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
-        def _hand_on(self) -> None:
+        def _forward(self) -> None:
             body = self.rfile.read(int(self.headers.get("content-length") or 0))
             try:
                 store.before(self.command, self.path)
@@ -107,7 +107,7 @@ def _handler(store: FaultyStore, address: str) -> type[BaseHTTPRequestHandler]:
             self._answer(answer.status, kept, answer.read())
             server.close()
 
-        do_GET = do_PUT = do_POST = do_DELETE = do_HEAD = _hand_on
+        do_GET = do_PUT = do_POST = do_DELETE = do_HEAD = _forward
 
         def _answer(self, status: int, headers: dict[str, str], body: bytes) -> None:
             with suppress(OSError):  # the client may have disconnected

@@ -78,7 +78,7 @@ class Requests:
     """Counts an operator's answered requests, except watches. It counts on arrival, as the nodes share this process."""
 
     kinds: Counter[str] = field(default_factory=Counter)
-    told_to_wait: int = 0
+    throttled: int = 0
     read_at: dict[str, float] = field(default_factory=dict)
     """When each network object was first read, by its path."""
     candidates_at: list[float] = field(default_factory=list)
@@ -86,7 +86,7 @@ class Requests:
     async def count(self, call: Call) -> None:
         """Count a request. This is the proxy's `after` hook."""
         self.kinds[kind := _kind(call)] += 1
-        self.told_to_wait += call.status == 429
+        self.throttled += call.status == 429
         if kind == _FRESH_PASS:
             self.read_at.setdefault(call.path, time.monotonic())
         if call.status == 201 and call.path.endswith("/pods") and b'"Recover"' in call.body:
@@ -116,7 +116,7 @@ class Bench:
         """Run this build's operator for one namespace, or for all namespaces."""
         return operator(self.config, namespace, self.scratch / "operator.log", PYTHONPATH=str(self.build / "operator"))
 
-    def count_anew(self) -> Requests:
+    def start_counting(self) -> Requests:
         """Start a new count of requests."""
         requests = Requests()
         self.proxy.calls.clear()
@@ -151,7 +151,7 @@ async def _measure(
     control_plane: ControlPlane, scratch: Path, build: Path, numbers: Sequence[int], nodes: int, seconds: float
 ) -> None:
     dns, proxy, consortium = ClusterDns(), ApiProxy(control_plane), Consortium([generate_member("alice")])
-    async with _beside_the_nodes(proxy) as url, Api(control_plane) as api:
+    async with _in_own_thread(proxy) as url, Api(control_plane) as api:
         config = kubeconfig(scratch / "operator.kubeconfig", url, control_plane.token)
         kubelet = Kubelet(api, NAMESPACE, scratch, dns, ("m0", "m1", "m2"))
         await kubelet.register()
@@ -169,7 +169,7 @@ async def _measure(
 
 
 @asynccontextmanager
-async def _beside_the_nodes(proxy: ApiProxy) -> AsyncIterator[str]:
+async def _in_own_thread(proxy: ApiProxy) -> AsyncIterator[str]:
     """Run the proxy in its own thread, and yield its URL. In the nodes' event loop, they would delay its requests."""
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, name="proxy", daemon=True).start()
@@ -188,7 +188,7 @@ async def _measure_number(bench: Bench, number: int, to_lose: int, seconds: floa
         with bench.phase("start"):
             await _start(bench, process)
         with bench.phase("rest"):
-            await _at_rest(bench, process, seconds)
+            await _measure_idle(bench, process, seconds)
         if bench.build is REPOSITORY:
             with bench.phase("scrape"):
                 await _scrape(process)
@@ -197,7 +197,9 @@ async def _measure_number(bench: Bench, number: int, to_lose: int, seconds: floa
                 await _lose(bench, networks)
 
 
-async def _side_by_side(bench: Bench, make: Callable[[str], Awaitable[None]], wanted: Iterable[str]) -> list[str]:
+async def _create_concurrently(
+    bench: Bench, make: Callable[[str], Awaitable[None]], wanted: Iterable[str]
+) -> list[str]:
     """Create the named networks concurrently, and return the names of those that succeeded."""
     waiting, made = iter(wanted), list[str]()
 
@@ -217,7 +219,7 @@ async def _open_all(bench: Bench, wanted: Sequence[str]) -> list[str]:
     """Open networks that have their own nodes, and return the names of those that opened."""
     with bench.started(NAMESPACE):
         open_one = partial(_open, bench.api, bench.kubelet, bench.consortium, nodes=bench.nodes)
-        opened = await _side_by_side(bench, open_one, wanted)
+        opened = await _create_concurrently(bench, open_one, wanted)
         # The high-water mark lags behind. Let it settle, or each copy would start the measurement with pending work.
         await asyncio.sleep(MARK_INTERVAL.total_seconds())
         for name in opened:
@@ -243,7 +245,7 @@ async def _copy(bench: Bench, number: int) -> None:
         if min_available is not None:
             await apply_owned_objects(bench.api, network, min_available)
 
-    await _side_by_side(bench, copy, [f"copy-{bench.networks + one}" for one in range(number)])
+    await _create_concurrently(bench, copy, [f"copy-{bench.networks + one}" for one in range(number)])
 
 
 async def _until(holds: Callable[[], object], pace: float = 0.05) -> None:
@@ -270,7 +272,7 @@ async def _until_idle(requests: Requests) -> None:
 
 async def _start(bench: Bench, process: OperatorProcess) -> None:
     """Print how long the operator takes to watch every network, to observe them all, and to become idle."""
-    requests, number, began, shaken = bench.count_anew(), bench.networks, time.monotonic(), _sessions.total()
+    requests, number, began, shaken = bench.start_counting(), bench.networks, time.monotonic(), _sessions.total()
     states: dict[str, Callable[[], Awaitable[None]]] = {
         "all watched": partial(_until_health_says, process, "networks", number)
     }
@@ -288,7 +290,7 @@ async def _start(bench: Bench, process: OperatorProcess) -> None:
             said = state
         _say(f"start: {said} after {time.monotonic() - began:.0f} s, {_processor_seconds(process):.1f} s of a core")
     _say(
-        f"start: {requests.kinds.total()} requests, {requests.told_to_wait} told to wait, "
+        f"start: {requests.kinds.total()} requests, {requests.throttled} told to wait, "
         f"{len(requests.read_at)} networks read fresh, {requests.statuses} statuses written, "
         f"{_sessions.total() - shaken} TLS handshakes with nodes"
     )
@@ -306,13 +308,13 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
         for name, run in bench.kubelet.runs.items()
         if run.running and run.raw["metadata"]["labels"][labels.NETWORK] in networks
     ]
-    requests, began, title = bench.count_anew(), time.monotonic(), f"{len(networks)} lost at once"
+    requests, began, title = bench.start_counting(), time.monotonic(), f"{len(networks)} lost at once"
     waits: list[float] = []
     bench.kubelet.trouble.unscheduled = True
     bench.kubelet.kill(*pods)
     async with asyncio.timeout(PATIENCE):
         while len(requests.candidates_at) < len(pods):
-            waits.append(await _wait_of_a_pass(bench, requests))
+            waits.append(await _reconcile_delay(bench, requests))
             await asyncio.sleep(1)  # let that reconcile finish
     first, last = requests.candidates_at[0] - began, requests.candidates_at[len(pods) - 1] - began
     _say(f"{title}: the first candidate is created after {first:.2f} s, the last after {last:.2f} s")
@@ -320,7 +322,7 @@ async def _lose(bench: Bench, networks: Sequence[str]) -> None:
     await asyncio.sleep(JUST_STARTED.total_seconds())  # the operator polls new candidates frequently for this long
 
 
-async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
+async def _reconcile_delay(bench: Bench, requests: Requests) -> float:
     """Change the network that is never lost, and return the seconds until the operator reads it."""
     path = f"{_NETWORKS}/{ORIGINAL}"
     control_plane = bench.proxy.control_plane
@@ -341,9 +343,9 @@ async def _wait_of_a_pass(bench: Bench, requests: Requests) -> float:
     return requests.read_at[path] - touched
 
 
-async def _at_rest(bench: Bench, process: OperatorProcess, seconds: float) -> None:
+async def _measure_idle(bench: Bench, process: OperatorProcess, seconds: float) -> None:
     """Measure and print the cost of an idle period in which only scrapes occur."""
-    requests, began = bench.count_anew(), time.monotonic()
+    requests, began = bench.start_counting(), time.monotonic()
     used, shaken = _processor_seconds(process), _sessions.total()
     while (left := began + seconds - time.monotonic()) > 0:
         await asyncio.sleep(min(left, SCRAPED_EVERY))

@@ -49,7 +49,7 @@ def gone(name: str) -> Callable[[NetworkWatch], bool]:
     return probe
 
 
-async def lose_one(world: World) -> tuple[str, int]:
+async def kill_one_node(world: World) -> tuple[str, int]:
     """Kill one serving node. Return its name, and the number of network versions that were seen before the kill."""
     await world.watch.until("the operator's member is active", usable)
     version = len(world.watch.versions)

@@ -10,7 +10,7 @@ from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
 
 
-def decidable(watch: NetworkWatch) -> Raw | None:
+def adoptable_volumes(watch: NetworkWatch) -> Raw | None:
     """Return `status.orphanedVolumes` if it has a token for a decision, and otherwise None."""
     found: Raw = watch.status.get("orphanedVolumes") or {}
     return found if "token" in found else None

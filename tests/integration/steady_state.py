@@ -16,7 +16,7 @@ def about_network(call: Call) -> bool:
     return not call.watches and "/namespaces/" in call.path and "rolebindings" not in call.path
 
 
-async def rested(operator: RunningOperator) -> None:
+async def until_network_idle(operator: RunningOperator) -> None:
     """Wait until the operator sends no more requests about a network, other than watches."""
     async with asyncio.timeout(120):
         while True:

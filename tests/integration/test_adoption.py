@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from integration.orphaned_volumes import collect_garbage, create_again, decidable
+from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
@@ -21,13 +21,13 @@ async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes
     before = world.files()
 
     await create_again(world)
-    found = await world.watch.until("it can be decided", decidable)
+    found = await world.watch.until("it can be decided", adoptable_volumes)
     assert len(found["volumes"]) == 3
     assert world.watch.pods == {}
     await world.decide("Adopt", found["token"])
     await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     [past] = world.watch.status["history"]
     assert "approval" not in past, "the operator saw all nodes end: nothing can be missing"
     after = world.files()
@@ -49,10 +49,10 @@ async def test_running_network_continues_automatically_after_its_status_is_lost(
     assert {one["name"] for one in world.watch.nodes(serving=True)} == running
     assert set(world.watch.pods) == running
     assert world.watch.status["service"]["certificate"] == certificate
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 async def _wipe_status(world: World) -> None:

@@ -14,13 +14,13 @@ from integration.world.world import NETWORK, World
 from required_actions import required
 
 
-async def asked(world: World) -> str:
+async def recover_until_awaiting_members(world: World) -> str:
     """Open a network, kill its majority, and wait for AwaitingMembers. Return the winner's name."""
     await world.operator()
     await world.open()
     await world.write()
     world.kubelet.kill(*world.majority())
-    await world.members_asked()
+    await world.until_awaiting_members()
     return str(world.watch.attempt["winner"]["node"])
 
 
@@ -49,7 +49,7 @@ async def shares_requested(world: World) -> None:
     await world.watch.until("members are asked for their shares", lambda s: required(s.status) == "SubmitShares")
 
 
-def living(world: World, *, besides: str = "") -> list[str]:
+def running_nodes(world: World, *, besides: str = "") -> list[str]:
     """Return the names of the recovered network's running nodes."""
     names = [one["name"] for one in world.watch.nodes(attempt=world.watch.attempt["number"])]
     runs = world.kubelet.runs
@@ -76,7 +76,7 @@ async def approve(world: World) -> None:
 
 @pytest.mark.quick
 async def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_vote(world: World) -> None:
-    winner = await asked(world)
+    winner = await recover_until_awaiting_members(world)
     await vote(world, winner)
     await shares_requested(world)
     world.kubelet.kill(winner)
@@ -85,14 +85,14 @@ async def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after
         """Return the node that leads now, once the status sends the members to it."""
         if required(watch.status) != "SubmitShares":
             return None
-        leading = (name for name in living(world, besides=winner) if world.leads(name))
+        leading = (name for name in running_nodes(world, besides=winner) if world.leads(name))
         return next((name for name in leading if name in watch.status["nextStep"]), None)
 
     through = await world.watch.until("members are sent to the new primary", new_primary)
     await submit(world, through)
     await world.watch.until("success", lambda s: [h["result"] for h in s.status.get("history", [])] == ["Succeeded"])
     await world.watch.until("two nodes serve", lambda s: len(s.nodes(serving=True)) == 2)
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -121,7 +121,7 @@ async def test_writes_to_a_service_opened_before_awaiting_members_survive_a_seco
     await submit(world, winner)
     await until_open(world, winner)
     await world.consortium.write(world.node(winner), certificate)
-    world.kubelet.kill(*living(world))
+    world.kubelet.kill(*running_nodes(world))
 
     await world.operator()
     await world.watch.until("that it was opened", lambda s: len(s.status.get("history", [])) == 2)
@@ -129,6 +129,6 @@ async def test_writes_to_a_service_opened_before_awaiting_members_survive_a_seco
     if world.watch.attempt["phase"] == "AwaitingApproval":  # joiners that were never observed provide no proof
         await approve(world)
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert world.watch.status["recoveries"] == 2
     assert world.watch.status["history"][1]["result"] == "Superseded"

@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError
-from integration.world.audit import pods_made_twice
+from integration.world.audit import reused_pod_names
 from integration.world.network_watch import PATIENCE
 from integration.world.operators import RunningOperator
 from integration.world.proxy import Call, Refused, Severed
@@ -23,7 +23,7 @@ async def test_recovery_succeeds_despite_frequent_status_write_conflicts(world: 
     """Two of every three status writes conflict with another client's write to the same object."""
     numbers = itertools.count()
 
-    async def be_faster(call: Call) -> None:
+    async def write_first(call: Call) -> None:
         if not _writes_status(call) or (number := next(numbers)) % 3 == 2:
             return
         if number % 2:
@@ -31,16 +31,16 @@ async def test_recovery_succeeds_despite_frequent_status_write_conflicts(world: 
         else:
             await world.api.patch(f"{world.path}/status", {"status": {"message": f"by another {number}"}})
 
-    operator = await world.operator(before=be_faster)
+    operator = await world.operator(before=write_first)
     await world.open()
     await world.write()
     world.kubelet.kill(*world.majority())
     await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert sum(call.status == 409 for call in operator.proxy.calls if _writes_status(call)) > 10
-    assert _went_on_after_losing(operator) == []
-    assert pods_made_twice(world.watch) == []
+    assert _writes_after_conflict(operator) == []
+    assert reused_pod_names(world.watch) == []
 
 
 @pytest.mark.extended
@@ -60,7 +60,7 @@ async def test_recovery_succeeds_while_another_client_continuously_annotates_the
     finally:
         annotating.cancel()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert any(call.status == 409 for call in operator.proxy.calls if _writes_status(call))
 
 
@@ -77,13 +77,13 @@ async def test_quorum_loss_is_detected_and_recovered_without_watches(world: Worl
     await world.open()
     await world.write()
 
-    await operator.at_rest()
+    await operator.until_idle()
     broken = True
     assert operator.proxy.break_watches() >= 4
     world.kubelet.kill(*world.majority())
     await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 async def test_watches_reconnect_after_repeated_disconnections(world: World) -> None:
@@ -114,9 +114,9 @@ async def test_recovery_attempt_continues_after_an_api_server_restart(world: Wor
     await asyncio.to_thread(world.control_plane.wait_ready)
     await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert [past["number"] for past in world.watch.status["history"]] == [1]
-    assert pods_made_twice(world.watch) == []
+    assert reused_pod_names(world.watch) == []
     with pytest.raises(ApiError, match="410"):
         await _watch_from(world, old)
     assert any(call.expired for call in operator.proxy.calls if call.watches), "the operator met no 410"
@@ -138,7 +138,7 @@ async def test_recovery_attempt_continues_after_etcd_hangs(world: World, monkeyp
         world.control_plane.etcd.thaw()
     await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert [past["number"] for past in world.watch.status["history"]] == [1]
 
 
@@ -164,12 +164,12 @@ async def test_writes_take_effect_once_despite_refusals_and_lost_responses(world
     world.kubelet.kill(*world.majority())
     await world.recovered()
 
-    await world.nothing_is_missing()
-    await world.told()
+    await world.assert_no_data_loss()
+    await world.until_events_published()
     assert await world.milestones() == MILESTONES
     assert len(refused) > 8
     assert len(lost) > 8
-    assert pods_made_twice(world.watch) == []
+    assert reused_pod_names(world.watch) == []
 
 
 def _writes_status(call: Call) -> bool:
@@ -186,7 +186,7 @@ def _watches_opened(operator: RunningOperator) -> int:
     return sum(call.watches and call.status == 200 for call in operator.proxy.calls)
 
 
-def _went_on_after_losing(operator: RunningOperator) -> list[str]:
+def _writes_after_conflict(operator: RunningOperator) -> list[str]:
     """Return the writes, except status writes, that followed a status conflict without a new observation."""
     wrong, lost = [], False
     for call in operator.proxy.calls:

@@ -19,7 +19,7 @@ async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World
     async def follow(section: str) -> str:
         return await asyncio.to_thread(terminal.follow, page.section(section))
 
-    async def asked(again: str) -> None:
+    async def until_awaiting_approval(again: str) -> None:
         await world.watch.until(again, lambda s: s.attempt.get("phase") == "AwaitingApproval")
 
     await world.operator()
@@ -30,14 +30,14 @@ async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World
     for pod in gone:
         shutil.rmtree(world.kubelet.runs[pod].volume / "gen-0" / "ledger")
     world.kubelet.kill(*gone)
-    await asked("a person is asked")
+    await until_awaiting_approval("a person is asked")
 
     triage = Reading("runbooks/README.md", __file__)
     with_plugin, without_plugin = triage.section("Find the reason")
     assert f"docs/{page.page}" in await asyncio.to_thread(terminal.run, with_plugin.text)
-    told = await asyncio.to_thread(terminal.run, without_plugin.text)
-    assert f"{world.watch.status['reason']}: {world.watch.status['message']}" in told
-    assert world.watch.status["nextStep"] in told
+    output = await asyncio.to_thread(terminal.run, without_plugin.text)
+    assert f"{world.watch.status['reason']}: {world.watch.status['message']}" in output
+    assert world.watch.status["nextStep"] in output
     triage.finish()
 
     assert "kubectl ccf recovery approve bank" in await follow("Approval is required (ApprovalRequired)")
@@ -50,17 +50,17 @@ async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World
     await asyncio.to_thread(terminal.run, abort.text)
     await world.watch.until("nothing is tried", lambda s: s.status.get("reason") == "RecoveryPaused")
     await asyncio.to_thread(terminal.run, resume.text)
-    await asked("a person is asked again")
+    await until_awaiting_approval("a person is asked again")
 
     terminal.run(f"export STALE_VOLUME={worthless.name} CORRECT_VOLUME={right.name}")
     await follow("4. Optionally exclude or pin a volume")
-    await asked("a person is asked about the one that is insisted on")
+    await until_awaiting_approval("a person is asked about the one that is insisted on")
     assert "kind: CCFRecoveryDecision" in await follow("5. Approve the recovery")
-    await world.members_asked()
+    await world.until_awaiting_members()
     assert world.watch.attempt["winner"]["volume"] == right.name
     await world.recovered()
 
-    told = await follow("Check")
-    assert "Two disks are destroyed" in told
-    assert str(world.watch.status["service"]["approvedLoss"]) in told
+    output = await follow("Check")
+    assert "Two disks are destroyed" in output
+    assert str(world.watch.status["service"]["approvedLoss"]) in output
     page.finish()

@@ -13,7 +13,7 @@ from ccf_operator.model import labels
 from integration.backups import CHUNKS_OF_10
 from integration.bucket import KEY, KEYS, SECRET, serving_bucket
 from integration.control_plane import ControlPlane
-from integration.world.world import NETWORK, World, living
+from integration.world.world import NETWORK, World, running_world
 from pages import Block, Reading
 from terminal import Terminal
 
@@ -82,7 +82,9 @@ async def test_documented_commands_back_up_and_restore_a_network(
     )
     assert await names_a_backup(await follow(listing))
     (tmp_path / "elsewhere").mkdir()
-    async with living(fresh_control_plane, "default", tmp_path / "elsewhere", world.consortium.members) as elsewhere:
+    async with running_world(
+        fresh_control_plane, "default", tmp_path / "elsewhere", world.consortium.members
+    ) as elsewhere:
         await elsewhere.provide()
         await elsewhere.operator()
         assert "-restored" in await follow(restore)

@@ -10,10 +10,10 @@ import pytest
 
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
-from integration.backups import CHUNKS_OF_10, forget_volumes
+from integration.backups import CHUNKS_OF_10, unlabel_volumes
 from integration.objects import until
 from integration.operator_member import SECRET, usable
-from integration.orphaned_volumes import decidable
+from integration.orphaned_volumes import adoptable_volumes
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
 from required_actions import required
@@ -58,7 +58,7 @@ async def test_backup_avoids_the_primary_is_verified_and_uploads_incrementally(w
     assert made["node"] != primary
     again = await verified(world, await backup(world, "second"))
     assert again["sentBytes"] < made["sentBytes"]
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 async def test_backup_includes_the_last_write_without_an_operator_member_since_7_0_0(world: World) -> None:
@@ -69,7 +69,7 @@ async def test_backup_includes_the_last_write_without_an_operator_member_since_7
     assert TxID.parse(made["txID"]) >= TxID.parse(last.tx_id)
 
 
-async def read_again(world: World, path: str, request: str) -> Raw:
+async def verify_again(world: World, path: str, request: str) -> Raw:
     """Request another verification of a backup, and return the resulting Verified condition."""
     await world.api.patch(path, {"metadata": {"annotations": {labels.VERIFY_REQUEST: request}}})
 
@@ -97,15 +97,15 @@ async def test_verification_detects_a_tampered_chunk_and_a_tampered_manifest(wor
     said = json.loads((store / "backups" / "first.json").read_text())
     chunk = said["chunks"][0]
     (store / "files" / chunk["digest"]).write_bytes(bytes(chunk["size"]))
-    found = await read_again(world, first, "chunk")
+    found = await verify_again(world, first, "chunk")
     assert found["reason"] == "Damaged"
     assert chunk["name"] in found["message"]
 
     await verified(world, await backup(world, "second", verify="Incremental"))
-    assert (await read_again(world, first, "mended"))["reason"] == "Whole"
+    assert (await verify_again(world, first, "mended"))["reason"] == "Whole"
 
     (store / "backups" / "first.json").write_text(json.dumps({**said, "createdAt": "2100-01-01T00:00:00Z"}))
-    found = await read_again(world, first, "manifest")
+    found = await verify_again(world, first, "manifest")
     assert found["reason"] == "Damaged"
 
 
@@ -131,9 +131,9 @@ async def test_deleted_network_without_volumes_is_restored_from_its_backup(world
     made = await verified(world, await backup(world, "first"))
     await world.delete()
     await world.watch.until("the end of the network", lambda s: s.gone)
-    await forget_volumes(world)
+    await unlabel_volumes(world)
     await create_from_backup(world)
-    found = await world.watch.until("it can be decided", decidable)
+    found = await world.watch.until("it can be decided", adoptable_volumes)
     [volume] = found["volumes"]
     assert volume["name"].endswith("-restored")
     await world.decide("Adopt", found["token"])
@@ -272,7 +272,7 @@ async def test_recovery_skips_volume_snapshots_if_the_cluster_does_not_support_t
         1, recovery={"snapshotBefore": {"deadline": "1h"}, "standingApproval": {"allVolumesVerified": True}}
     )
     world.kubelet.kill(*world.majority())
-    await world.members_asked()
+    await world.until_awaiting_members()
     [candidate] = world.watch.attempt["candidates"]
     assert candidate["volumeSnapshot"]["state"] == "Skipped"
     assert "VolumeSnapshot" in candidate["volumeSnapshot"]["problem"]

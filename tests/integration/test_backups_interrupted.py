@@ -30,7 +30,7 @@ def store(tmp_path: Path) -> Iterator[FaultyStore]:
         yield between
 
 
-class Hold:
+class UploadGate:
     """Blocks file uploads until the test releases them or breaks their connections."""
 
     def __init__(self) -> None:
@@ -48,11 +48,11 @@ class Hold:
         """Wait until an upload is blocked."""
         assert await asyncio.to_thread(self._reached.wait, 60)
 
-    def let_go(self) -> None:
+    def release(self) -> None:
         """Let the blocked upload and all later uploads continue."""
         self._decided.set()
 
-    def break_off(self) -> None:
+    def disconnect(self) -> None:
         """Break the connections of the blocked upload and all later uploads."""
         self._breaks = True
         self._decided.set()
@@ -80,11 +80,11 @@ class Backups:
         """Wait until the schedule `regular` reports the backup `verified`, then give it a missed daily run."""
         path = f"{self._objects}/{labels.SCHEDULE_PLURAL}/regular"
 
-        async def at_rest() -> bool:
+        async def is_idle() -> bool:
             status = (await self._world.api.get(path)).get("status") or {}
             return bool(status.get("conditions")) and (status.get("verified") or {}).get("name") == verified
 
-        await until("the schedule to be at rest", at_rest)
+        await until("the schedule to be at rest", is_idle)
         # An hourly schedule could become due during the test, and create another backup.
         at = f"{datetime.now(UTC) - timedelta(minutes=minutes_ago):%M %H} * * *"
         await self._world.api.patch(f"{path}/status", {"status": {"lastScheduledAt": "2020-01-01T00:00:00Z"}})
@@ -95,7 +95,7 @@ class Backups:
         listed = (await self._world.api.get(f"{self._objects}/{labels.BACKUP_PLURAL}"))["items"]
         return sorted(listed, key=lambda one: str(one["metadata"]["creationTimestamp"]))
 
-    async def reaches(self, kind: str, status: str, reason: str, after: str | None = None) -> Raw:
+    async def until_condition(self, kind: str, status: str, reason: str, after: str | None = None) -> Raw:
         """Wait until the newest backup has this condition, and return it. Ignore the earlier backup named `after`."""
 
         async def probe() -> Raw | None:
@@ -140,15 +140,15 @@ async def backups(world: World, store: FaultyStore) -> Backups:
 async def test_backup_completes_if_its_source_node_is_killed_during_the_upload(
     world: World, store: FaultyStore, backups: Backups
 ) -> None:
-    store.before = hold = Hold()
+    store.before = gate = UploadGate()
     await backups.create(labels.BACKUP_KIND, labels.BACKUP_PLURAL, "first", backups.spec)
-    await hold.reached()
+    await gate.reached()
     [under_way] = await backups.all()
     world.kubelet.kill(under_way["status"]["node"])
-    hold.let_go()
-    made = await backups.reaches("Verified", "True", "Whole")
+    gate.release()
+    made = await backups.until_condition("Verified", "True", "Whole")
     assert made["status"]["attempts"] == 1
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -159,23 +159,23 @@ async def test_backup_schedule_continues_across_a_recovery(
     schedule = {**backups.spec, "schedule": "0 * * * *", "retention": {"keepLast": 1}, "suspend": True}
     await backups.create(labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, "regular", schedule)
     await backups.schedule(20)
-    first = (await backups.reaches("Verified", "True", "Whole"))["metadata"]["name"]
+    first = (await backups.until_condition("Verified", "True", "Whole"))["metadata"]["name"]
     for _ in range(12):
         await world.write()
 
-    store.before = hold = Hold()
+    store.before = gate = UploadGate()
     await backups.schedule(10, verified=first)
-    await hold.reached()
+    await gate.reached()
     world.kubelet.kill(*world.majority())
-    await backups.reaches("Complete", "False", "Waiting", after=first)
-    hold.break_off()
+    await backups.until_condition("Complete", "False", "Waiting", after=first)
+    gate.disconnect()
     # Signals do not stop a backup pod here. While it still retries, healthy storage would let it finish.
     await backups.pods_are_gone()
     store.before = lambda _method, _path: None
     await world.recovered()
 
     # The first backup is removed as soon as this one is verified.
-    second = await backups.reaches("Verified", "True", "Whole", after=first)
+    second = await backups.until_condition("Verified", "True", "Whole", after=first)
     assert (second["status"]["recoveryCount"], second["status"]["failures"]) == (1, 0)
     assert second["status"]["removed"] == [first]
     kept = backups.stored(tmp_path / "credentials")

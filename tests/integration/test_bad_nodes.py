@@ -28,7 +28,7 @@ async def test_slow_survivor_does_not_block_the_recovery(world: World) -> None:
         world.kubelet.kill(*lost)
         await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     [attempt] = world.watch.status["history"]
     assert attempt["candidates"][volume].startswith(("Recovered", "Surpassed"))
 
@@ -54,7 +54,7 @@ async def test_hung_majority_does_not_trigger_a_recovery(world: World) -> None:
     assert len(world.watch.versions) > before
     assert {name: pod["metadata"]["uid"] for name, pod in world.watch.pods.items()} == uids
     assert world.watch.status.get("history", []) == []
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.quick
@@ -66,7 +66,7 @@ async def test_responses_from_another_node_at_a_survivors_address_are_not_truste
     [survivor] = [one["name"] for one in world.watch.nodes() if one["name"] not in lost]
 
     async with impostors.usurped(world.node(survivor), by=world.node(lost[0])):
-        await world.trigger_pass()
+        await world.trigger_reconcile()
         await world.watch.until(
             "a note, and that it does not serve",
             lambda s: (
@@ -77,7 +77,7 @@ async def test_responses_from_another_node_at_a_survivors_address_are_not_truste
         world.kubelet.kill(*lost)
         await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -104,7 +104,7 @@ async def test_stuck_candidate_times_out_without_affecting_the_other_candidates(
         await world.api.patch(world.path, {"spec": {"recovery": {"mode": "Automatic", "candidateDeadline": "10m"}}})
         await world.recovered()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     [attempt] = world.watch.status["history"]
     assert sorted(result.split()[0].strip(":") for result in attempt["candidates"].values()) == [
         "Recovered",

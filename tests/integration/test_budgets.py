@@ -31,7 +31,7 @@ async def test_healthy_network_allows_one_eviction_and_blocks_a_second(world: Wo
         await evict(world, second)
     await world.watch.until("another in its place", lambda s: first not in s.pods and len(s.pods) == 3)
     await allowed(world, 0)
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -40,7 +40,7 @@ async def test_recovery_blocks_evictions_and_each_pod_matches_one_disruption_bud
     await world.open()
     await world.write()
     world.kubelet.kill(*world.majority())
-    await world.members_asked()
+    await world.until_awaiting_members()
     winner = world.watch.attempt["winner"]["node"]
     assert await budgets_of(world, winner) == ["bank-recovery"]
     await settled(world)

@@ -110,11 +110,13 @@ def test_operator_gets_its_pod_labels_only_if_network_policies_are_enabled(helm:
         [verbs] = [rule["verbs"] for rule in rules if rule["resources"] == ["networkpolicies"]]
         return template["metadata"]["labels"], variables.get("CCF_OPERATOR_POD_LABELS"), verbs
 
-    worn, told, verbs = rendered()
-    assert told is not None
-    assert dict(pair.split("=") for pair in told.split(",")).items() <= worn.items()
+    pod_labels, selector, verbs = rendered()
+    assert selector is not None
+    assert dict(pair.split("=") for pair in selector.split(",")).items() <= pod_labels.items()
     assert "delete" not in verbs
-    assert rendered("--set", "networkPolicies=null") == (worn, told, verbs), "as `helm upgrade --reuse-values` does"
+    assert rendered("--set", "networkPolicies=null") == (pod_labels, selector, verbs), (
+        "as `helm upgrade --reuse-values` does"
+    )
     assert rendered("--set", "networkPolicies.enabled=false")[1:] == (None, ["get", "list", "watch", "delete"])
 
 
@@ -168,7 +170,7 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
 
 
 @pytest.fixture
-def namespaced_rights(helm: Helm, control_plane: ControlPlane, namespace: str) -> str:
+def granted_namespace(helm: Helm, control_plane: ControlPlane, namespace: str) -> str:
     """Grant the chart's RBAC permissions in only the test's namespace, and return that namespace."""
     _grant(control_plane, _render(helm, "--set", f"watchNamespaces={{{namespace}}},crd.install=false"))
     return namespace
@@ -190,9 +192,9 @@ async def operator_gateway(control_plane: ControlPlane) -> AsyncIterator[Gateway
 
 @pytest.mark.quick
 async def test_chart_permissions_allow_the_api_calls_of_the_operator(
-    operator_gateway: Gateway, namespaced_rights: str, create_network: Create
+    operator_gateway: Gateway, granted_namespace: str, create_network: Create
 ) -> None:
-    gateway, namespace = operator_gateway, namespaced_rights
+    gateway, namespace = operator_gateway, granted_namespace
     network = create_network(minimal())
     uid = network["metadata"]["uid"]
     ref = NetworkRef("bank", namespace, uid)
@@ -273,7 +275,7 @@ async def test_chart_permissions_allow_the_api_calls_of_the_operator(
     ],
 )
 def test_operator_has_no_unnecessary_permissions(
-    control_plane: ControlPlane, namespaced_rights: str, verb: str, resource: str
+    control_plane: ControlPlane, granted_namespace: str, verb: str, resource: str
 ) -> None:
     done = control_plane.kubectl(
         "auth",
@@ -281,7 +283,7 @@ def test_operator_has_no_unnecessary_permissions(
         verb,
         *resource.split(),
         "--namespace",
-        namespaced_rights,
+        granted_namespace,
         f"--as={control_plane.operator_user}",
     )
     assert done.stdout.strip() == "no"
@@ -289,25 +291,25 @@ def test_operator_has_no_unnecessary_permissions(
 
 @pytest.mark.quick
 async def test_operator_can_read_only_the_secrets_of_operator_members(
-    operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane, helm: Helm
+    operator_gateway: Gateway, granted_namespace: str, control_plane: ControlPlane, helm: Helm
 ) -> None:
     for name in ("bank-operator", "other"):
         done = control_plane.kubectl(
-            "create", "secret", "generic", name, "--from-literal=a=b", "--namespace", namespaced_rights
+            "create", "secret", "generic", name, "--from-literal=a=b", "--namespace", granted_namespace
         )
         assert done.returncode == 0, done.stderr
     with pytest.raises(Forbidden):
-        await operator_gateway.get_secret(namespaced_rights, "bank-operator")
+        await operator_gateway.get_secret(granted_namespace, "bank-operator")
 
-    members = json.dumps([{"namespace": namespaced_rights, "secret": "bank-operator"}])
-    namespaces = f"watchNamespaces={{{namespaced_rights}}}"
+    members = json.dumps([{"namespace": granted_namespace, "secret": "bank-operator"}])
+    namespaces = f"watchNamespaces={{{granted_namespace}}}"
     _grant(control_plane, _render(helm, "--set", namespaces, "--set-json", f"operatorMembers={members}"))
 
-    assert await operator_gateway.get_secret(namespaced_rights, "bank-operator") is not None
+    assert await operator_gateway.get_secret(granted_namespace, "bank-operator") is not None
     with pytest.raises(Forbidden):
-        await operator_gateway.get_secret(namespaced_rights, "other")
+        await operator_gateway.get_secret(granted_namespace, "other")
     for verb in ("list", "watch", "create", "update", "patch", "delete"):
-        asked = ("auth", "can-i", verb, "secrets", "--namespace", namespaced_rights)
+        asked = ("auth", "can-i", verb, "secrets", "--namespace", granted_namespace)
         said = control_plane.kubectl(*asked, f"--as={control_plane.operator_user}")
         assert said.stdout.strip() == "no", verb
 
@@ -326,10 +328,10 @@ def test_operator_member_without_a_secret_name_is_refused(binaries: Path, tmp_pa
 
 @pytest.mark.quick
 async def test_permissions_apply_only_in_the_watched_namespaces(
-    operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane
+    operator_gateway: Gateway, granted_namespace: str, control_plane: ControlPlane
 ) -> None:
-    assert await operator_gateway.list_pods(namespaced_rights, "bank") == []
-    other = f"{namespaced_rights}-other"
+    assert await operator_gateway.list_pods(granted_namespace, "bank") == []
+    other = f"{granted_namespace}-other"
     assert control_plane.kubectl("create", "namespace", other).returncode == 0
     with pytest.raises(Forbidden):
         await operator_gateway.list_pods(other, "bank")
@@ -338,11 +340,11 @@ async def test_permissions_apply_only_in_the_watched_namespaces(
 
 
 async def test_uninstall_guard_finds_networks_with_the_operator_permissions(
-    operator_gateway: Gateway, namespaced_rights: str, control_plane: ControlPlane, create_network: Create
+    operator_gateway: Gateway, granted_namespace: str, control_plane: ControlPlane, create_network: Create
 ) -> None:
-    assert await remaining(operator_gateway, [namespaced_rights]) == []
+    assert await remaining(operator_gateway, [granted_namespace]) == []
     create_network(minimal())
-    assert await remaining(operator_gateway, [namespaced_rights]) == [f"{namespaced_rights}/bank"]
+    assert await remaining(operator_gateway, [granted_namespace]) == [f"{granted_namespace}/bank"]
     guard = await asyncio.create_subprocess_exec(
         sys.executable,
         "-m",
@@ -350,13 +352,13 @@ async def test_uninstall_guard_finds_networks_with_the_operator_permissions(
         stderr=asyncio.subprocess.PIPE,
         env={
             "KUBECONFIG": str(control_plane.operator_kubeconfig),
-            "CCF_OPERATOR_WATCH_NAMESPACES": namespaced_rights,
+            "CCF_OPERATOR_WATCH_NAMESPACES": granted_namespace,
             "PYTHONPATH": str(REPOSITORY / "operator"),
         },
     )
     _, said = await guard.communicate()
     assert guard.returncode == 1
-    assert f"{namespaced_rights}/bank" in said.decode()
+    assert f"{granted_namespace}/bank" in said.decode()
 
 
 def test_pod_monitor_and_alert_rules_are_rendered_only_if_enabled(helm: Helm) -> None:

@@ -27,9 +27,9 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from ccf_operator.member.findings import CheckName
 from integration.control_plane import ControlPlane
-from integration.orphaned_volumes import collect_garbage, create_again, decidable
+from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
-from integration.world.world import World, living
+from integration.world.world import World, running_world
 from members import GeneratedMember, generate_member
 from required_actions import node_ids_to_remove, nodes_to_trust
 
@@ -37,7 +37,7 @@ NAMES = ("alice", "bob", "carol")
 
 
 @dataclass
-class Said:
+class CommandResult:
     """The exit code and output of a command."""
 
     code: int
@@ -59,23 +59,23 @@ class Workstation:
     def file(self, name: str) -> str:
         return str(self.directory / name)
 
-    async def ccf(self, *words: str) -> Said:
+    async def ccf(self, *words: str) -> CommandResult:
         """Run `kubectl ccf` in a thread of this process."""
         where = ("--kubeconfig", str(self.control_plane.kubeconfig), "--namespace", self.world.namespace)
-        with redirect_stdout(_Routed(sys.stdout)) as out, redirect_stderr(_Routed(sys.stderr)) as err:
+        with redirect_stdout(_ThreadCapture(sys.stdout)) as out, redirect_stderr(_ThreadCapture(sys.stderr)) as err:
             return await asyncio.to_thread(_run, [*words, *where], out, err)
 
-    async def done(self, *words: str) -> str:
+    async def succeed(self, *words: str) -> str:
         """Run `kubectl ccf`, assert that it succeeds, and return its output."""
-        said = await self.ccf(*words)
-        assert said.code == 0, f"{words}: {said.out}\n{said.err}"
-        return said.out
+        result = await self.ccf(*words)
+        assert result.code == 0, f"{words}: {result.out}\n{result.err}"
+        return result.out
 
     def keys(self, name: str) -> tuple[str, ...]:
         return ("--cert", self.file(f"{name}_cert.pem"), "--key", self.file(f"{name}_privk.pem"))
 
     async def as_member(self, name: str, command: str, *words: str) -> str:
-        return await self.done(command, "bank", *words, *self.keys(name), "--yes")
+        return await self.succeed(command, "bank", *words, *self.keys(name), "--yes")
 
     async def signed(self, name: str, command: str) -> list[dict[str, Any]]:
         """Run a member's command and return the messages that it signed."""
@@ -86,7 +86,7 @@ class Workstation:
         for stale in self.directory.glob(f"{name}-{kind}*"):
             stale.unlink()
         cert, file = self.file(f"{name}_cert.pem"), self.file(f"{name}-{kind}")
-        return await self.done("prepare", kind, "bank", *words, "--cert", cert, "--out", file, "-o", "json")
+        return await self.succeed("prepare", kind, "bank", *words, "--cert", cert, "--out", file, "-o", "json")
 
     def sign(self, name: str, step: dict[str, str]) -> tuple[str, ...]:
         """Sign a prepared message, and return the command that sends it."""
@@ -96,14 +96,14 @@ class Workstation:
         signature.write_bytes(key.sign((self.directory / step["toBeSigned"]).read_bytes(), ec.ECDSA(hashes.SHA384())))
         return ("finish", "bank", step["file"], "--signature", str(signature), "-o", "json")
 
-    async def elsewhere(self, name: str, kind: str, *words: str) -> str:
+    async def sign_externally(self, name: str, kind: str, *words: str) -> str:
         """Prepare, sign and finish until no more signatures are needed. No command receives the signing key."""
-        said = await self.prepare(name, kind, *words)
-        step = json.loads(said)
+        result = await self.prepare(name, kind, *words)
+        step = json.loads(result)
         while "toBeSigned" in step:
-            finished = await self.done(*self.sign(name, step))
-            said, step = said + finished, json.loads(finished).get("next", {})
-        return said
+            finished = await self.succeed(*self.sign(name, step))
+            result, step = result + finished, json.loads(finished).get("next", {})
+        return result
 
     async def open(self) -> None:
         """Have a majority of the members accept the service that the operator offers."""
@@ -130,7 +130,7 @@ class Workstation:
         await self.world.running(nodes)
 
 
-class _Routed(io.TextIOBase):
+class _ThreadCapture(io.TextIOBase):
     """A standard stream that captures one thread's output separately from that of other threads."""
 
     def __init__(self, everybody: TextIO) -> None:
@@ -144,11 +144,11 @@ class _Routed(io.TextIOBase):
         self.everybody.flush()
 
 
-def _run(words: list[str], out: _Routed, err: _Routed) -> Said:
+def _run(words: list[str], out: _ThreadCapture, err: _ThreadCapture) -> CommandResult:
     me = threading.get_ident()
     out.kept[me], err.kept[me] = io.StringIO(), io.StringIO()
     code = run(words)
-    return Said(code, out.kept.pop(me).getvalue(), err.kept.pop(me).getvalue())
+    return CommandResult(code, out.kept.pop(me).getvalue(), err.kept.pop(me).getvalue())
 
 
 @pytest.fixture(scope="session")
@@ -172,7 +172,7 @@ async def at(
     keys = tmp_path / "keys"
     keys.mkdir()
     people: list[GeneratedMember] = []
-    async with living(control_plane, namespace, tmp_path, people) as world:
+    async with running_world(control_plane, namespace, tmp_path, people) as world:
         yield Workstation(world, control_plane, keys, people, given)
 
 
@@ -198,11 +198,11 @@ async def test_a_virtual_service_opens_only_if_the_policy_accepts_virtual(at: Wo
 @pytest.mark.quick
 async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: Workstation) -> None:
     await at.start(*NAMES, threshold=2)
-    assert "kubectl ccf open bank" in await at.done("status", "bank")
+    assert "kubectl ccf open bank" in await at.succeed("status", "bank")
     early = await at.ccf("open", "bank", *at.keys("alice"), "--yes")
     assert (early.code, "kubectl ccf ack bank" in early.err) == (Exit.NOT_NOW, True)
     await at.as_member("alice", "ack")
-    await at.elsewhere("bob", "ack")
+    await at.sign_externally("bob", "ack")
     listed = await at.ccf("members", "bank", "-o", "json")
     people = json.loads(listed.out)
     assert [one["status"] for one in people] == ["Active", "Active", "Accepted"]
@@ -224,24 +224,24 @@ async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: 
     assert (len(proposal["voted"]), len(proposal["missing"])) == (1, 2)
     [told] = await at.world.watch.until(
         "the operator has seen the vote",
-        lambda s: [one for one in members_of(s).get("proposals", ()) if one["ballots"]],
+        lambda s: [one for one in governance_of(s).get("proposals", ()) if one["ballots"]],
     )
     assert (told["id"], told["state"], told["proposer"]) == (proposal["proposalId"], "Open", "alice")
     assert (told["ballots"], told["missing"]) == (["alice"], ["bob", "carol"])
     assert f"kubectl ccf vote bank {proposal['proposalId'][:8]} yes" in at.world.watch.status["nextStep"]
-    shown = await at.done("status", "bank")
+    shown = await at.succeed("status", "bank")
     assert all(text in shown for text in (proposal["proposalId"][:8], *NAMES))
-    governance = json.loads(await at.done("status", "bank", "-o", "json"))["governance"]
+    governance = json.loads(await at.succeed("status", "bank", "-o", "json"))["governance"]
     assert (governance["recoveryThreshold"], governance["openProposals"]) == (2, [proposal])
     assert await at.signed("alice", "open") == []
-    await at.elsewhere("bob", "open")
+    await at.sign_externally("bob", "open")
     await at.world.running()
     assert await at.signed("carol", "open") == []
     known = at.directory / "service_cert.pem"
     known.write_text(at.world.certificate())
 
     at.world.kubelet.kill(*at.world.majority())
-    await at.world.members_asked()
+    await at.world.until_awaiting_members()
     early = await at.ccf(
         "submit-share", "bank", *at.keys("alice"), "--enc-key", at.file("alice_enc_privk.pem"), "--yes"
     )
@@ -255,18 +255,20 @@ async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: 
     shown = await at.as_member("alice", "open", "--known-service", str(known), "--known-txid", recovered)
     assert at.world.watch.attempt["winner"]["txID"] in shown
     assert [name for name in CheckName if f"{name}:" not in shown] == []
-    await at.elsewhere("carol", "open", "--known-service", str(known))
+    await at.sign_externally("carol", "open", "--known-service", str(known))
     await at.as_member("carol", "submit-share", "--enc-key", at.file("carol_enc_privk.pem"))
     await at.world.watch.until(
-        "the operator has been told of the share", lambda s: "at" in members_of(s).get("shares", {})
+        "the operator has been told of the share", lambda s: "at" in governance_of(s).get("shares", {})
     )
-    shares = members_of(at.world.watch)["shares"]
+    shares = governance_of(at.world.watch)["shares"]
     assert (shares["submitted"], shares["threshold"], shares["reportedBy"]) == (1, 2, ["carol"])
-    assert json.loads(await at.done("status", "bank", "-o", "json"))["status"]["governance"]["shares"] == shares
-    await at.elsewhere("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"), "--known-txid", recovered)
+    assert json.loads(await at.succeed("status", "bank", "-o", "json"))["status"]["governance"]["shares"] == shares
+    await at.sign_externally(
+        "alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"), "--known-txid", recovered
+    )
     await at.world.running()
     assert "governance" not in at.world.watch.status, "nothing is awaited of members any more"
-    document = json.loads(await at.done("status", "bank", "-o", "json"))
+    document = json.loads(await at.succeed("status", "bank", "-o", "json"))
     assert document["status"]["history"][0]["result"] == "Succeeded"
     assert len(document["nodes"]) == 3
     assert all(one["serviceStatus"] == "Open" for one in document["nodes"].values())
@@ -287,17 +289,17 @@ async def test_members_create_list_vote_on_and_withdraw_proposals(at: Workstatio
     await at.as_member("bob", "vote", identity[:8], "no")
     [proposal] = await proposals(at)
     assert set(proposal["voted"]) == {at.given[name].member_id for name in ("alice", "bob")}
-    assert identity in await at.done("proposals", "bank")
+    assert identity in await at.succeed("proposals", "bank")
     await at.as_member("alice", "withdraw", identity[:8])
     assert await proposals(at) == []
     await at.as_member("carol", "renew", "--days", "30")
-    assert '"proposalState": "Accepted"' in await at.elsewhere("alice", "renew", "--days", "30")
+    assert '"proposalState": "Accepted"' in await at.sign_externally("alice", "renew", "--days", "30")
     await at.world.watch.until(
         "the service has another certificate", lambda s: s.status["service"]["certificate"] != before
     )
     known = at.directory / "service_cert.pem"
     known.write_text(before)
-    assert "Active" in await at.done("members", "bank", "--known-service", str(known))
+    assert "Active" in await at.succeed("members", "bank", "--known-service", str(known))
     missing = await at.ccf("vote", "bank", "ffffffff", "yes", *at.keys("bob"), "--yes")
     assert missing.code == Exit.NOT_FOUND
 
@@ -307,7 +309,7 @@ async def test_possible_data_loss_is_explained_approved_and_recorded_in_the_hist
     await at.started_and_open("alice")
     not_now = await at.ccf("recovery", "approve", "bank", "--yes")
     assert not_now.code == Exit.NOT_NOW
-    assert json.loads(await at.done("recovery", "plan", "bank", "-o", "json"))["possibleLoss"] == []
+    assert json.loads(await at.succeed("recovery", "plan", "bank", "-o", "json"))["possibleLoss"] == []
 
     gone = [one["name"] for one in at.world.watch.nodes(serving=True)][:2]
     for pod in gone:
@@ -315,12 +317,12 @@ async def test_possible_data_loss_is_explained_approved_and_recorded_in_the_hist
     at.world.kubelet.kill(*gone)
     await at.world.watch.until("approval is asked for", lambda s: s.attempt.get("phase") == "AwaitingApproval")
 
-    plan = json.loads(await at.done("recovery", "plan", "bank", "-o", "json"))
+    plan = json.loads(await at.succeed("recovery", "plan", "bank", "-o", "json"))
     assert plan["possibleLoss"]
     assert any("recovery approve bank" in choice["command"] for choice in plan["choices"])
     early = await at.ccf("open", "bank", *at.keys("alice"), "--yes")
     assert early.code == Exit.NOT_NOW
-    printed = yaml.safe_load(await at.done("recovery", "approve", "bank", "--reason", "a test", "--dry-run"))
+    printed = yaml.safe_load(await at.succeed("recovery", "approve", "bank", "--reason", "a test", "--dry-run"))
     assert printed["spec"] == {
         "network": "bank",
         "token": at.world.watch.attempt["token"],
@@ -328,33 +330,33 @@ async def test_possible_data_loss_is_explained_approved_and_recorded_in_the_hist
         "reason": "a test",
     }
     assert at.world.watch.attempt.get("approval") is None
-    decided = json.loads(await at.done("recovery", "approve", "bank", "--reason", "a test", "--yes", "-o", "json"))
+    decided = json.loads(await at.succeed("recovery", "approve", "bank", "--reason", "a test", "--yes", "-o", "json"))
     assert decided["state"] == "Applied"
-    await at.world.members_asked()
+    await at.world.until_awaiting_members()
     again = await at.ccf("recovery", "exclude", "bank", at.world.watch.attempt["winner"]["volume"], "--yes")
     assert again.code == Exit.REFUSED
     await at.open()
     await at.as_member("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"))
     await at.world.running()
-    told = await at.done("recovery", "history", "bank", "1")
+    told = await at.succeed("recovery", "history", "bank", "1")
     assert "a test" in told
-    [past] = json.loads(await at.done("recovery", "history", "bank", "1", "-o", "json"))
+    [past] = json.loads(await at.succeed("recovery", "history", "bank", "1", "-o", "json"))
     assert past["approval"]["possibleLoss"]
 
 
 async def test_member_commands_refuse_a_manually_created_fork(at: Workstation) -> None:
     await at.started_and_open("alice")
     at.world.kubelet.kill(*at.world.majority())
-    await at.world.members_asked()
+    await at.world.until_awaiting_members()
     await offer_a_fork(at.world)
 
-    said = await at.ccf("open", "bank", "--node", "bank-fork", *at.keys("alice"), "--yes")
-    assert said.code == Exit.UNSAFE, said.out + said.err
-    status = json.loads(await at.done("status", "bank", "-o", "json"))
+    result = await at.ccf("open", "bank", "--node", "bank-fork", *at.keys("alice"), "--yes")
+    assert result.code == Exit.UNSAFE, result.out + result.err
+    status = json.loads(await at.succeed("status", "bank", "-o", "json"))
     assert status["foreignPods"] == ["bank-fork"]
     fork_key = status["nodes"]["bank-fork"]["serviceKey"]
-    assert "bank-fork" in said.err
-    assert fork_key[:8] in said.err
+    assert "bank-fork" in result.err
+    assert fork_key[:8] in result.err
     for command in (("members",), ("proposals",), ("ack", *at.keys("alice"), "--yes")):
         unmasked = await at.ccf(command[0], "bank", "--node", "bank-fork", *command[1:])
         assert unmasked.code == Exit.UNSAFE, f"{command}: {unmasked.out}{unmasked.err}"
@@ -380,11 +382,11 @@ async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation
     victim = at.world.watch.nodes(serving=True)[0]["name"]
     at.world.kubelet.kill(victim)
     [newcomer] = await at.world.watch.until("a new node waits to be trusted", lambda s: nodes_to_trust(s.status))
-    assert "kubectl ccf trust bank" in await at.done("status", "bank")
-    said = await at.as_member("alice", "trust")
-    assert victim in said
-    assert newcomer["name"] in said
-    await at.elsewhere("bob", "trust")
+    assert "kubectl ccf trust bank" in await at.succeed("status", "bank")
+    result = await at.as_member("alice", "trust")
+    assert victim in result
+    assert newcomer["name"] in result
+    await at.sign_externally("bob", "trust")
     await at.world.running()
     assert victim not in [one["name"] for one in at.world.watch.nodes(serving=True)]
 
@@ -450,22 +452,22 @@ async def offer_a_fork(world: World) -> None:
     await world.api.ask("POST", f"{core}/pods", forged(pod))
     runs = world.kubelet.runs
     async with asyncio.timeout(30):
-        while "bank-fork" not in runs or not await offers(runs["bank-fork"].address):  # noqa: ASYNC110 - a node starts
+        while "bank-fork" not in runs or not await is_recovering(runs["bank-fork"].address):  # noqa: ASYNC110 - a node starts
             await asyncio.sleep(0.1)
 
 
-async def offers(host: str) -> bool:
+async def is_recovering(host: str) -> bool:
     answers = await ask(host, 8443, expected_node_id=None)
     return answers.network is not None and answers.network.service_status == "Recovering"
 
 
-def members_of(watch: NetworkWatch) -> dict[str, Any]:
+def governance_of(watch: NetworkWatch) -> dict[str, Any]:
     """Return `status.governance`, or an empty dict."""
     return watch.status.get("governance") or {}
 
 
 async def proposals(at: Workstation) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = json.loads(await at.done("proposals", "bank", "-o", "json"))
+    found: list[dict[str, Any]] = json.loads(await at.succeed("proposals", "bank", "-o", "json"))
     return found
 
 
@@ -477,10 +479,10 @@ async def test_volumes_with_a_cose_only_ledger_are_adopted_and_opened(at: Workst
     await world.watch.until("the end of the network and its pods", lambda s: s.gone and not s.pods)
     await collect_garbage(world)
     await create_again(world)
-    await world.watch.until("it can be decided", decidable)
+    await world.watch.until("it can be decided", adoptable_volumes)
 
-    await at.done("recovery", "adopt", "bank", "--yes", "--reason", "they are ours")
-    await world.members_asked()
+    await at.succeed("recovery", "adopt", "bank", "--yes", "--reason", "they are ours")
+    await world.until_awaiting_members()
     await at.open()
     await at.as_member("alice", "submit-share", "--enc-key", at.file("alice_enc_privk.pem"))
     await world.running(1)

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.model import labels
-from integration.backups import CHUNKS_OF_10, forget_volumes
+from integration.backups import CHUNKS_OF_10, unlabel_volumes
 from integration.cel_messages import message_of
 from integration.objects import until
-from integration.orphaned_volumes import collect_garbage, decidable
+from integration.orphaned_volumes import adoptable_volumes, collect_garbage
 from integration.world.api import ApiError, Raw
 from integration.world.world import NETWORK, World
 
@@ -34,7 +34,7 @@ async def test_recreated_backups_adopt_their_copies_and_a_corrected_restore_take
 
     async def offered(backup: str) -> Raw:
         def shows(watch) -> Raw | None:
-            found = decidable(watch)
+            found = adoptable_volumes(watch)
             return found if found is not None and found["volumes"][0]["backup"]["name"] == backup else None
 
         return await world.watch.until(f"backup {backup} is offered", shows)
@@ -51,7 +51,7 @@ async def test_recreated_backups_adopt_their_copies_and_a_corrected_restore_take
     network = {**world.watch.versions[-1]["spec"], "restore": {"source": KEPT}}
     await world.delete()
     await world.watch.until("the end of the network", lambda s: s.gone)
-    await forget_volumes(world)
+    await unlabel_volumes(world)
     await collect_garbage(world)
 
     annotations = saved["monday"]["metadata"]["annotations"]

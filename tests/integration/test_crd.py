@@ -287,7 +287,7 @@ def test_immutable_fields_cannot_change_after_the_service_exists(
         members=[member("alice", data={"x": 1})], recoveryThreshold=1, storage={"storageClassName": "fast"}
     )
     assert _apply(control_plane, namespace, before)[0] == 0
-    _say_that_there_is_a_service(control_plane, namespace)
+    _set_service_status(control_plane, namespace)
     after = copy.deepcopy(before)
     after["spec"].update(change)
     code, output = _apply(control_plane, namespace, after)
@@ -312,7 +312,7 @@ def test_immutable_fields_can_be_corrected_before_the_service_exists(
 
 def test_an_assigned_user_can_become_the_fixed_user(control_plane: ControlPlane, namespace: str) -> None:
     assert _apply(control_plane, namespace, minimal(pods={"userAssignment": "Platform"}))[0] == 0
-    _say_that_there_is_a_service(control_plane, namespace, user=1_000_680_000)
+    _set_service_status(control_plane, namespace, user=1_000_680_000)
     assert _apply(control_plane, namespace, minimal(nodes=5, pods={"userAssignment": "Platform"}))[0] == 0
     assert message_of("", "userAssignment") in _apply(control_plane, namespace, minimal())[1]
     code, output = _apply(control_plane, namespace, minimal(pods={"runAsUser": 1_000_680_000}))
@@ -326,24 +326,22 @@ def test_values_that_never_took_effect_can_be_corrected(control_plane: ControlPl
 
     mistyped = minimal(storage={"size": "20Ti", "accessMode": "ReadWriteOncePod"})
     assert _apply(control_plane, namespace, mistyped)[0] == 0
-    _say_that_there_is_a_service(
-        control_plane, namespace, storage={"minimumSize": "10Gi", "accessMode": "ReadWriteOnce"}
-    )
+    _set_service_status(control_plane, namespace, storage={"minimumSize": "10Gi", "accessMode": "ReadWriteOnce"})
     assert [accepted(storage={"size": size}) for size in ("20Gi", "10240Mi", "10G")] == [True, True, False]
     assert accepted(storage={"accessMode": "ReadWriteOnce"})
 
     restored = {"publicKey": "0" * 64, "adoptedFrom": ["uid"]}
-    _say_that_there_is_a_service(control_plane, namespace, service=restored)
+    _set_service_status(control_plane, namespace, service=restored)
     assert accepted(serviceSubjectName="CN=Bank", serviceConfiguration={"recentCoseProposalsWindowSize": 7})
     assert not accepted(members=[member("bob")])
-    _say_that_there_is_a_service(control_plane, namespace, adopted=ADOPTED)
+    _set_service_status(control_plane, namespace, adopted=ADOPTED)
     assert accepted(members=[member("bob")], constitution={"configMapRef": {"name": "another"}}, recoveryThreshold=1)
 
 
 ADOPTED = {"decision": "adopt", "networkUids": ["uid"], "at": "2026-01-01T00:00:00Z"}
 
 
-def _say_that_there_is_a_service(control_plane: ControlPlane, namespace: str, user: int = 1000, **more: Any) -> None:
+def _set_service_status(control_plane: ControlPlane, namespace: str, user: int = 1000, **more: Any) -> None:
     status = json.dumps({"status": {"service": {"publicKey": "0" * 64}, "runAsUser": user, **more}})
     done = control_plane.kubectl(
         "patch", "ccf", "bank", "--namespace", namespace, "--subresource=status", "--type=merge", "-p", status
@@ -357,7 +355,7 @@ def test_new_values_are_checked_on_update(control_plane: ControlPlane, namespace
     assert code == 0, output
     _, output = _apply(control_plane, namespace, minimal(storage={"size": "500m"}))
     assert message_of("", "self.spec.storage.size == oldSelf.spec.storage.size || !isQuantity") in output
-    _say_that_there_is_a_service(control_plane, namespace)
+    _set_service_status(control_plane, namespace)
     _, output = _apply(control_plane, namespace, minimal(certificates={"subjectAltNames": ["iPAddress:bank"]}))
     assert message_of("", "n in oldSelf") in output
 

@@ -40,7 +40,7 @@ async def gateway(plane: ControlPlane) -> AsyncIterator[Gateway]:
 
 
 @dataclass
-class Ground:
+class Cluster:
     """An API server, an operator, and the proxy that records the operator's requests."""
 
     plane: ControlPlane
@@ -50,7 +50,7 @@ class Ground:
     def install(self, *definitions: Raw) -> None:
         install(self.plane, *definitions)
 
-    async def says(self) -> Raw:
+    async def readiness(self) -> Raw:
         """Return the operator's `/readyz` response, or an empty dict if it is unreachable."""
         async with plain_client() as client:
             try:
@@ -63,20 +63,20 @@ class Ground:
 
     async def ready(self) -> None:
         async def probe() -> bool:
-            return bool((await self.says()).get("ready"))
+            return bool((await self.readiness()).get("ready"))
 
         await until("an operator that is ready", probe)
 
     async def not_ready(self, named: str) -> None:
         async def probe() -> bool:
-            said = await self.says()
+            said = await self.readiness()
             return said.get("ready") is False and named in " ".join(said["problems"])
 
         await until(f"an operator that misses {named}", probe)
         async with plain_client() as client:
             assert (await client.get(f"http://127.0.0.1:{self.process.health_port}/healthz")).status_code == 200
 
-    async def told(self, namespace: str, reason: str) -> str:
+    async def event_note(self, namespace: str, reason: str) -> str:
         """Wait for the only event with this reason, and return its note."""
 
         async def probe() -> list[str]:
@@ -88,11 +88,11 @@ class Ground:
 
 
 @pytest_asyncio.fixture
-async def ground(plane: ControlPlane, namespace: str, tmp_path: Path) -> AsyncIterator[Ground]:
+async def cluster(plane: ControlPlane, namespace: str, tmp_path: Path) -> AsyncIterator[Cluster]:
     proxy = ApiProxy(plane)
     config = kubeconfig(tmp_path / "operator.kubeconfig", await proxy.start(), plane.token)
     with operator(config, namespace, tmp_path / "operator.log") as process:
-        yield Ground(plane, process, proxy)
+        yield Cluster(plane, process, proxy)
         assert process.process.poll() is None, "it has ended"
     await proxy.close()
 
@@ -110,7 +110,7 @@ def install(plane: ControlPlane, *definitions: Raw) -> None:
         assert done.returncode == 0, done.stderr
 
 
-def without(path: str) -> Raw:
+def crd_without(path: str) -> Raw:
     """Return the CCFNetwork CRD without one status field."""
     made = crd.definition()
     [version] = made["spec"]["versions"]
@@ -131,18 +131,18 @@ async def create(plane: ControlPlane, namespace: str) -> None:
 
 
 @pytest.fixture
-def none(alone: None, plane: ControlPlane) -> None:
+def no_crds(no_finalizers: None, plane: ControlPlane) -> None:
     """Delete the CRDs, and with them all networks."""
     plane.kubectl("delete", "crd", *KINDS, "--ignore-not-found")
 
 
 @pytest.fixture
-def all_kinds(plane: ControlPlane) -> None:
+def all_crds(plane: ControlPlane) -> None:
     install(plane, *crd.definitions())
 
 
 @pytest.fixture
-def alone(all_kinds: None, plane: ControlPlane) -> None:
+def no_finalizers(all_crds: None, plane: ControlPlane) -> None:
     """Remove the finalizers from other tests' networks, because no operator is left to remove them."""
     listed = plane.kubectl("get", "ccf", "--all-namespaces", "-o", "json")
     for network in json.loads(listed.stdout)["items"]:
@@ -151,63 +151,63 @@ def alone(all_kinds: None, plane: ControlPlane) -> None:
 
 
 async def test_operator_becomes_ready_when_the_crds_are_installed_late(
-    none: None, ground: Ground, gateway: Gateway, namespace: str
+    no_crds: None, cluster: Cluster, gateway: Gateway, namespace: str
 ) -> None:
-    await ground.not_ready(NETWORKS)
-    ground.install(crd.definition())
-    await ground.not_ready(DECISIONS)
-    ground.install(crd.decision_definition())
-    await ground.not_ready(BACKUPS)
-    ground.install(crd.backup_definition())
-    await ground.not_ready(SCHEDULES)
-    ground.install(crd.schedule_definition())
-    await ground.ready()
+    await cluster.not_ready(NETWORKS)
+    cluster.install(crd.definition())
+    await cluster.not_ready(DECISIONS)
+    cluster.install(crd.decision_definition())
+    await cluster.not_ready(BACKUPS)
+    cluster.install(crd.backup_definition())
+    await cluster.not_ready(SCHEDULES)
+    cluster.install(crd.schedule_definition())
+    await cluster.ready()
 
     await provide(gateway, namespace)
-    await create(ground.plane, namespace)
+    await create(cluster.plane, namespace)
     await first_pod(gateway, namespace)
 
 
 @pytest.mark.quick
 async def test_outdated_crd_pauses_the_operator_and_the_missing_field_is_named(
-    all_kinds: None, plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
+    all_crds: None, plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
 ) -> None:
-    install(plane, without("status.counters.nextNode"))
+    install(plane, crd_without("status.counters.nextNode"))
     await provide(gateway, namespace)
     await create(plane, namespace)
     with operator(plane.kubeconfig, namespace, tmp_path / "operator.log") as process:
-        ground = Ground(plane, process, ApiProxy(plane))
-        await ground.not_ready(".status.counters.nextNode")
-        assert ".status.counters.nextNode" in await ground.told(namespace, "DefinitionOutdated")
+        cluster = Cluster(plane, process, ApiProxy(plane))
+        await cluster.not_ready(".status.counters.nextNode")
+        assert ".status.counters.nextNode" in await cluster.event_note(namespace, "DefinitionOutdated")
         assert await gateway.list_pods(namespace, "bank") == []
         assert await gateway.list_claims(namespace, "bank") == []
 
-        ground.install(crd.definition())
-        await ground.ready()
+        cluster.install(crd.definition())
+        await cluster.ready()
         await first_pod(gateway, namespace)
 
 
 @pytest.mark.parametrize("field", [pytest.param("status.nodes", marks=pytest.mark.extended), "status.nodes[].podUid"])
 async def test_removing_a_crd_field_pauses_a_running_operator_without_losing_nodes(
-    all_kinds: None, ground: Ground, gateway: Gateway, namespace: str, field: str
+    all_crds: None, cluster: Cluster, gateway: Gateway, namespace: str, field: str
 ) -> None:
-    await ground.ready()
+    await cluster.ready()
     await provide(gateway, namespace)
-    await create(ground.plane, namespace)
+    await create(cluster.plane, namespace)
     pod = await first_pod(gateway, namespace)
     before = await settled(gateway, namespace)
 
-    ground.install(without(field))
-    await trigger_pass(ground.plane, namespace, "first")
-    await ground.not_ready(f".{field}")
-    asked = len(ground.proxy.calls)
+    cluster.install(crd_without(field))
+    await trigger_reconcile(cluster.plane, namespace, "first")
+    await cluster.not_ready(f".{field}")
+    asked = len(cluster.proxy.calls)
     for number in range(20):
-        await trigger_pass(ground.plane, namespace, str(number))
+        await trigger_reconcile(cluster.plane, namespace, str(number))
 
     assert await gateway.get_pod(namespace, pod["metadata"]["name"]) is not None
-    assert sum(call.writes and call.path.endswith("/status") for call in ground.proxy.calls[asked:]) <= 1
-    ground.install(crd.definition())
-    await ground.ready()
+    assert sum(call.writes and call.path.endswith("/status") for call in cluster.proxy.calls[asked:]) <= 1
+    cluster.install(crd.definition())
+    await cluster.ready()
 
     async def restored() -> bool:
         found = await gateway.get_network(namespace, "bank")
@@ -220,19 +220,19 @@ async def test_removing_a_crd_field_pauses_a_running_operator_without_losing_nod
 
 
 async def test_operator_continues_after_the_crds_are_deleted_and_reinstalled(
-    alone: None, ground: Ground, gateway: Gateway, namespace: str
+    no_finalizers: None, cluster: Cluster, gateway: Gateway, namespace: str
 ) -> None:
-    await ground.ready()
+    await cluster.ready()
     await provide(gateway, namespace)
-    await create(ground.plane, namespace)
+    await create(cluster.plane, namespace)
     await first_pod(gateway, namespace)
 
-    deleted = await asyncio.to_thread(ground.plane.kubectl, "delete", "crd", *KINDS, "--timeout=60s")
+    deleted = await asyncio.to_thread(cluster.plane.kubectl, "delete", "crd", *KINDS, "--timeout=60s")
     assert deleted.returncode == 0, deleted.stderr
-    await ground.not_ready(NETWORKS)
-    ground.install(*crd.definitions())
-    await ground.ready()
-    await create(ground.plane, namespace)
+    await cluster.not_ready(NETWORKS)
+    cluster.install(*crd.definitions())
+    await cluster.ready()
+    await create(cluster.plane, namespace)
     fresh = await gateway.get_network(namespace, "bank")
     assert fresh is not None
 
@@ -247,7 +247,7 @@ def _nodes(network: Raw) -> list[str]:
     return [node["name"] for node in network["status"].get("nodes", [])]
 
 
-async def trigger_pass(plane: ControlPlane, namespace: str, word: str) -> None:
+async def trigger_reconcile(plane: ControlPlane, namespace: str, word: str) -> None:
     """Trigger a reconcile by changing an annotation that has no meaning."""
     done = await asyncio.to_thread(
         plane.kubectl, "annotate", "ccf", "bank", f"looked={word}", "--overwrite", "--namespace", namespace

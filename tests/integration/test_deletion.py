@@ -16,17 +16,17 @@ async def test_pod_on_an_unreachable_kubernetes_node_does_not_block_network_dele
     """After a power failure, the operator waits for the pod until its Kubernetes node is reported as not ready."""
     await world.operator()
     await world.open()
-    [mute, *others] = [one["name"] for one in world.watch.nodes(serving=True)]
-    world.kubelet.lose(mute)
+    [unreachable, *others] = [one["name"] for one in world.watch.nodes(serving=True)]
+    world.kubelet.lose(unreachable)
 
     await world.delete()
     await world.watch.until("the end of the others", lambda s: not set(others) & set(s.pods))
     assert not world.watch.gone
-    assert set(world.watch.pods) == {mute}
+    assert set(world.watch.pods) == {unreachable}
 
-    await world.kubelet.say_ready(world.machine(mute), "Unknown")
+    await world.kubelet.set_ready(world.machine(unreachable), "Unknown")
     await world.watch.until("the end of the network", lambda s: s.gone)
-    assert await _held(world) == []
+    assert await _pods_with_finalizer(world) == []
 
 
 @pytest.mark.quick
@@ -39,7 +39,7 @@ async def test_network_deleted_during_a_recovery_is_removed_and_keeps_its_pvcs(w
     await world.delete()
 
     await world.watch.until("the end of the network", lambda s: s.gone)
-    assert await _held(world) == []
+    assert await _pods_with_finalizer(world) == []
     claims = await world.api.get(f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims")
     assert len(claims["items"]) == 3
     assert not any(claim["metadata"].get("deletionTimestamp") for claim in claims["items"])
@@ -57,7 +57,7 @@ async def test_foreign_pod_finalizer_is_kept_and_does_not_block_network_deletion
     await world.delete()
 
     await world.watch.until("the end of the network", lambda s: s.gone)
-    assert await _held(world) == []
+    assert await _pods_with_finalizer(world) == []
     assert (await world.api.get(path))["metadata"]["finalizers"] == ["example.com/mine"]
 
 
@@ -70,11 +70,11 @@ async def test_pods_are_released_after_the_network_is_deleted_without_its_finali
     may_write = asyncio.Event()
     may_write.set()
 
-    async def come_late(call: Call) -> None:
+    async def delay_write(call: Call) -> None:
         if call.writes and call.path == world.path:
             await may_write.wait()
 
-    await world.operator(before=come_late)
+    await world.operator(before=delay_write)
     await world.open()
     may_write.clear()
     await world.api.patch(world.path, {"metadata": {"finalizers": []}})
@@ -102,7 +102,7 @@ async def test_pods_are_released_if_the_network_was_force_deleted_while_the_oper
     await world.watch.until("the end of the pods", lambda s: not s.pods)
 
 
-async def _held(world: World) -> list[str]:
+async def _pods_with_finalizer(world: World) -> list[str]:
     """Return the pods that still have the operator's finalizer. Query the API server, because the watch may lag."""
     pods = (await world.api.get(f"/api/v1/namespaces/{world.namespace}/pods"))["items"]
     return [

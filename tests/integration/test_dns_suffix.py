@@ -74,7 +74,7 @@ async def test_wrong_dns_suffix_keeps_quorum_and_the_corrected_suffix_replaces_t
     await world.watch.until("the node is replaced", complete)
     await world.running(1)
     await world.write()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
     [node] = world.watch.nodes(serving=True)
     published = {one.published.partition(":")[0] for one in world.node(node["name"]).config.interfaces.values()}

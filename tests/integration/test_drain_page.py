@@ -76,5 +76,5 @@ async def test_documented_commands_drain_a_host_with_and_without_an_operator_mem
     await run(trust.text)
     await run(drain.text)
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     page.finish()

@@ -86,7 +86,7 @@ async def test_documented_commands_expand_the_volumes(world: World, terminal: Te
     await world.watch.until("they have grown", lambda s: condition(s, "VolumesExpanding")["status"] == "False")
     assert any(condition_of(status) == "Expanding" for status in world.watch.statuses())
     page.finish()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 def condition_of(status: dict[str, Any]) -> str | None:

@@ -25,7 +25,7 @@ async def test_deleting_pvcs_in_use_keeps_the_ledgers_and_the_next_steps_recover
     await world.open()
     for _ in range(3):
         await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     volumes = await bound(world)
 
     delete_claims(world)
@@ -44,7 +44,7 @@ async def test_deleting_pvcs_in_use_keeps_the_ledgers_and_the_next_steps_recover
     await world.watch.until("claims anew", lambda s: s.status["nextStep"].count("claimRef") == len(lost), within=60)
     follow(world, world.watch.status["nextStep"])
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert await ledgers_are_there(world, volumes)
 
 
@@ -63,7 +63,7 @@ async def test_namespace_with_a_running_network_is_deleted_with_only_namespaced_
 @pytest.mark.extended
 async def test_deletion_of_the_operator_role_binding_is_not_blocked(world: World) -> None:
     operator = await world.operator()
-    await operator.at_rest()  # a watch that began later would be forbidden
+    await operator.until_idle()  # a watch that began later would be forbidden
     bindings = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{world.namespace}/rolebindings"
     binding = f"{bindings}/ccf-operator-system-ccf-operator-networks"
 
@@ -135,7 +135,7 @@ async def test_deleted_persistent_volume_is_reported_as_terminating_and_then_as_
 
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended

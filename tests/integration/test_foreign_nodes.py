@@ -52,7 +52,7 @@ async def test_a_foreign_node_stays_while_the_operator_member_replaces_a_failed_
     await world.open(governance={"operatorMember": {"secretRef": {"name": SECRET}}})
     primary, victim = world.majority()
     async with joined_by_hand(world, world.node(primary)) as foreign:
-        await world.trigger_pass()
+        await world.trigger_reconcile()
         await world.watch.until("the foreign node is reported", lambda s: foreign in s.status["message"])
         world.kubelet.kill(victim)
         await world.watch.until("the failed node is removed", gone(victim))

@@ -301,14 +301,14 @@ async def test_lookups_omit_kubernetes_nodes_and_volumes_that_do_not_exist(
 
 
 @pytest.fixture
-def kubeconfig_of_nobody(control_plane: ControlPlane, tmp_path: Path) -> Path:
+def unreachable_kubeconfig(control_plane: ControlPlane, tmp_path: Path) -> Path:
     """A kubeconfig that names an address where nothing listens."""
     path = tmp_path / "kubeconfig"
     path.write_text(control_plane.kubeconfig.read_text().replace(control_plane.url, "https://127.0.0.1:1"))
     return path
 
 
-async def test_unreachable_api_server_raises_unavailable(kubeconfig_of_nobody: Path) -> None:
-    async with await Gateway.connect(str(kubeconfig_of_nobody), call_timeout=2.0) as gateway:
+async def test_unreachable_api_server_raises_unavailable(unreachable_kubeconfig: Path) -> None:
+    async with await Gateway.connect(str(unreachable_kubeconfig), call_timeout=2.0) as gateway:
         with pytest.raises(Unavailable):
             await gateway.get_pod("default", "x")

@@ -66,11 +66,11 @@ async def test_networks_are_split_between_two_operators(
         shards = start_deployed()
         assert len(shards) == 2
 
-        async def all_are_looked_after() -> list[set[str]] | None:
-            found = [await looked_after(one) for one in shards]
+        async def all_are_managed() -> list[set[str]] | None:
+            found = [await managed_networks(one) for one in shards]
             return found if set.union(*found) == set(before) else None
 
-        first, second = await until("an operator for each network", all_are_looked_after)
+        first, second = await until("an operator for each network", all_are_managed)
         assert alone.stop() == 0
         assert first
         assert second
@@ -97,7 +97,7 @@ def environment(deployment: dict[str, Any]) -> dict[str, str]:
     return {**variables, "POD_NAMESPACE": RELEASE, "POD_NAME": f"{deployment['metadata']['name']}-pod"}
 
 
-async def looked_after(one: OperatorProcess) -> set[str]:
+async def managed_networks(one: OperatorProcess) -> set[str]:
     """Names of the networks that an operator shows in its metrics."""
     async with plain_client() as client:
         try:

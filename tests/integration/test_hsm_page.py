@@ -13,7 +13,7 @@ import pytest
 
 from debian import installed
 from integration.control_plane import ControlPlane
-from integration.world.world import living
+from integration.world.world import running_world
 from members import GeneratedMember, generate_member
 from pages import Reading
 from required_actions import required
@@ -84,7 +84,7 @@ async def test_documented_commands_open_and_recover_a_network_with_hsm_keys(
     (workstation.directory / "bob_cert.pem").write_text(bob.certificate_pem)
     (workstation.directory / "bob_privk.pem").write_text(bob.key_pem)
 
-    async with living(control_plane, namespace, tmp_path, [alice, bob]) as world:
+    async with running_world(control_plane, namespace, tmp_path, [alice, bob]) as world:
         await world.operator()
         await world.create(1, recoveryThreshold=1, recovery={"standingApproval": {"allVolumesVerified": True}})
         await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
@@ -100,7 +100,7 @@ async def test_documented_commands_open_and_recover_a_network_with_hsm_keys(
 
         (workstation.directory / "service_cert.pem").write_text(world.certificate())
         world.kubelet.kill(*(one["name"] for one in world.watch.nodes(serving=True)))
-        await world.members_asked()
+        await world.until_awaiting_members()
         await workstation.bob("kubectl ccf open bank")
         accept, share = page.section("Accept a recovered service")
         await workstation.alice(accept.text)

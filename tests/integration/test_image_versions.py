@@ -19,7 +19,7 @@ async def test_ccf_7_0_field_in_the_spec_does_not_block_the_recovery_of_a_6_0_ne
     await world.watch.until("a rollout has begun", lambda s: "rollout" in s.status)
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.quick
@@ -32,7 +32,7 @@ async def test_older_ccf_image_is_not_used_even_for_recovery_until_downgrades_ar
     await world.watch.until("it is refused", lambda s: required(s.status) == "FixInputs")
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.24"}
 
     await world.api.patch(world.path, {"spec": {"rollout": {"allowDowngrade": True}}})

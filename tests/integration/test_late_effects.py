@@ -47,7 +47,7 @@ CLAIM, POD = "bank-ledger-x-0", "bank-x-0"
 
 
 @dataclass
-class One:
+class Reconcile:
     """One operator's observation, and an executor that applies effects based on it."""
 
     executor: Executor
@@ -55,14 +55,14 @@ class One:
     observation: Observation
 
     @classmethod
-    async def observe(cls, gateway: Gateway, namespace: str) -> One:
+    async def observe(cls, gateway: Gateway, namespace: str) -> Reconcile:
         raw = await gateway.get_network(namespace, "bank")
         assert raw is not None
         member = OperatorMember(gateway.get_secret)
         observation = await Observer(gateway, member=member).observe(raw)
         return cls(Executor(gateway, Platform(stage_image="operator"), member), raw, observation)
 
-    async def does(self, *effects: Effect) -> list[Failure]:
+    async def apply(self, *effects: Effect) -> list[Failure]:
         return await self.executor.execute(effects, self.raw, self.observation, self.observation.status)
 
 
@@ -86,12 +86,12 @@ async def test_stale_operator_cannot_revert_the_service_identity_or_the_disrupti
 ) -> None:
     create_network(minimal())
     await write(gateway, namespace, service("old", ["a"]))
-    slow = await One.observe(gateway, namespace)
+    slow = await Reconcile.observe(gateway, namespace)
     await write(gateway, namespace, service("new", ["a", "b", "c"]))
-    quick = await One.observe(gateway, namespace)
-    assert await quick.does(ApplyTrustedBudget(min_available=2), ApplyIdentity()) == []
+    quick = await Reconcile.observe(gateway, namespace)
+    assert await quick.apply(ApplyTrustedBudget(min_available=2), ApplyIdentity()) == []
 
-    failures = await slow.does(ApplyTrustedBudget(min_available=1), ApplyIdentity())
+    failures = await slow.apply(ApplyTrustedBudget(min_available=1), ApplyIdentity())
 
     assert [type(one.effect) for one in failures if one.passing] == [ApplyTrustedBudget, ApplyIdentity]
     budget = await gateway.find("policy/v1", "PodDisruptionBudget", namespace, "bank-trusted")
@@ -108,13 +108,13 @@ async def test_stale_operator_cannot_remove_the_disruption_budget_of_a_new_recov
     create_network(minimal())
     running = service("old", ["a"])
     await write(gateway, namespace, running)
-    slow = await One.observe(gateway, namespace)
+    slow = await Reconcile.observe(gateway, namespace)
     recovering = running.model_copy(update={"attempt": ATTEMPT})
     await write(gateway, namespace, recovering)
-    quick = await One.observe(gateway, namespace)
-    assert await quick.does(ApplyRecoveryBudget()) == []
+    quick = await Reconcile.observe(gateway, namespace)
+    assert await quick.apply(ApplyRecoveryBudget()) == []
 
-    [failure] = await slow.does(RemoveRecoveryBudget())
+    [failure] = await slow.apply(RemoveRecoveryBudget())
 
     assert failure.passing
     assert await gateway.find("policy/v1", "PodDisruptionBudget", namespace, "bank-recovery") is not None
@@ -126,13 +126,13 @@ async def test_recovery_disruption_budget_is_removed_after_the_recovery(
     create_network(minimal())
     running = service("old", ["a"])
     await write(gateway, namespace, running.model_copy(update={"attempt": ATTEMPT}))
-    one = await One.observe(gateway, namespace)
-    assert await one.does(ApplyRecoveryBudget()) == []
+    one = await Reconcile.observe(gateway, namespace)
+    assert await one.apply(ApplyRecoveryBudget()) == []
     await write(gateway, namespace, running)
-    one = await One.observe(gateway, namespace)
+    one = await Reconcile.observe(gateway, namespace)
 
-    assert await one.does(RemoveRecoveryBudget()) == []
-    assert await one.does(RemoveRecoveryBudget()) == []
+    assert await one.apply(RemoveRecoveryBudget()) == []
+    assert await one.apply(RemoveRecoveryBudget()) == []
 
     assert await gateway.find("policy/v1", "PodDisruptionBudget", namespace, "bank-recovery") is None
 
@@ -143,11 +143,11 @@ async def test_stale_operator_cannot_revert_the_ledger_annotation_of_a_pvc(
 ) -> None:
     network = create_network(minimal())
     await gateway.create(_claim(namespace, network))
-    slow, quick = await One.observe(gateway, namespace), await One.observe(gateway, namespace)
+    slow, quick = await Reconcile.observe(gateway, namespace), await Reconcile.observe(gateway, namespace)
     uid = quick.observation.claims[CLAIM].uid
-    assert await quick.does(AnnotateClaim(CLAIM, uid, "new")) == []
+    assert await quick.apply(AnnotateClaim(CLAIM, uid, "new")) == []
 
-    [failure] = await slow.does(AnnotateClaim(CLAIM, uid, "old"))
+    [failure] = await slow.apply(AnnotateClaim(CLAIM, uid, "old"))
 
     assert failure.passing
     claim = await gateway.get_claim(namespace, CLAIM)
@@ -169,19 +169,19 @@ async def test_late_effect_does_not_change_a_new_pod_with_the_same_name(
 ) -> None:
     network = create_network(minimal())
     await gateway.create(_pod(namespace, network))
-    slow = await One.observe(gateway, namespace)
+    slow = await Reconcile.observe(gateway, namespace)
     uid = slow.observation.pods[POD].uid
     await gateway.delete_pod(namespace, POD, uid, 0)
     await gateway.remove_pod_finalizer(namespace, POD, uid)
-    await _made_again(gateway, namespace, network)
+    await _recreate_pod(gateway, namespace, network)
     before = await gateway.get_pod(namespace, POD)
 
-    assert await slow.does(effect_on(uid)) == []
+    assert await slow.apply(effect_on(uid)) == []
 
     assert await gateway.get_pod(namespace, POD) == before
 
 
-async def _made_again(gateway: Gateway, namespace: str, network: Raw) -> None:
+async def _recreate_pod(gateway: Gateway, namespace: str, network: Raw) -> None:
     while await gateway.create(_pod(namespace, network)) == "exists":
         pass
 

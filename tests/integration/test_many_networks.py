@@ -51,8 +51,8 @@ async def test_networks_that_cannot_start_do_not_starve_a_recovery(world: World)
     world.kubelet.kill(*world.majority())
     await world.recovered()
 
-    await world.nothing_is_missing()
-    assert operator.proxy.gave_up == 0, "a request has timed out"
+    await world.assert_no_data_loss()
+    assert operator.proxy.abandoned_count == 0, "a request has timed out"
     assert load.most["all"] <= AT_ONCE
     assert load.most["broken"] <= MAX_LOW_PRIORITY_REQUESTS
     seen = {call.path for call in operator.proxy.calls}

@@ -14,7 +14,7 @@ import pytest_asyncio
 
 from ccf_operator.model.identity import expires_at, key_fingerprint
 from integration.control_plane import ControlPlane
-from integration.world.world import World, living
+from integration.world.world import World, running_world
 from members import GeneratedMember, generate_member
 from pages import Reading
 from required_actions import nodes_to_trust
@@ -67,7 +67,7 @@ async def world(
     """A network that waits for its members, alice and bob, to open it."""
     monkeypatch.setenv("KUBECONFIG", str(operator_kubeconfig))
     people = [generate_member("alice"), generate_member("bob")]
-    async with living(control_plane, namespace, tmp_path, people) as world:
+    async with running_world(control_plane, namespace, tmp_path, people) as world:
         await world.operator()
         await world.create(recoveryThreshold=2)
         await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
@@ -103,7 +103,7 @@ async def test_documented_member_commands_open_recover_and_govern_a_network(worl
     await world.running()
 
     world.kubelet.kill(*world.majority())
-    await world.members_asked()
+    await world.until_awaiting_members()
     accept, share, check = page.section("Accept a recovered service")
     assert world.watch.attempt["winner"]["txID"] in await members.both(accept.text)
     await members.both(share.text)
@@ -156,7 +156,7 @@ async def test_documented_commands_renew_the_certificates(world: World, members:
 
     await members.alice(fetch.text)
     assert (await members.alice("cat service_cert.pem")).strip().endswith(world.certificate().strip())
-    await world.told()
+    await world.until_events_published()
     mounted = "kubectl get configmap bank-service-identity -o jsonpath='{.data.service_cert\\.pem}'"
     assert world.certificate().strip() in await members.alice(mounted)
     selected = await members.alice("kubectl get configmaps -l example.com/trust=ledgers -o json")

@@ -83,7 +83,7 @@ def measure_backups(metrics):
 
 def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() -> None:
     history, metrics = scenarios.opened(), Metrics()
-    history.status = with_room_and_expiry(history.status, history.now)
+    history.status = with_disk_usage_and_expiry(history.status, history.now)
     history.settle()
     metrics.network_measured("1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status)))
     measure_backups(metrics)
@@ -109,7 +109,7 @@ class Recording:
         self.minutes = 0
         self._series: dict[str, list[str]] = {}
 
-    def go_on(self, minutes: int) -> int:
+    def advance(self, minutes: int) -> int:
         """Advance the time and record each minute. Return the last recorded minute."""
         for _ in range(minutes):
             self.history.pass_time(MINUTE)
@@ -137,13 +137,13 @@ def firing(minute: int, *alerts: str) -> dict[str, Any]:
 
 def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Path, tmp_path: Path) -> None:
     recording = Recording()
-    well = recording.go_on(30)
+    healthy = recording.advance(30)
     scenarios.kill(recording.history)
-    lost = recording.go_on(5)
-    waiting = recording.go_on(90)
+    lost = recording.advance(5)
+    waiting = recording.advance(90)
     recording.history.accept()
     recording.history.submit_shares()
-    again = recording.go_on(30)
+    again = recording.advance(30)
     assert recording.history.is_whole()
 
     cases = [
@@ -151,7 +151,7 @@ def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Pa
             "interval": "1m",
             "input_series": recording.input_series(),
             "promql_expr_test": [
-                firing(well),
+                firing(healthy),
                 firing(lost, "CCFQuorumLost"),
                 firing(waiting, "CCFQuorumLost", "CCFMembersAwaited"),
                 firing(again),
@@ -280,7 +280,7 @@ def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(program
     check_alerts(programs, tmp_path, cases, rules)
 
 
-def impatient_alerts() -> dict[str, Any]:
+def alerts_without_delay() -> dict[str, Any]:
     """Return the chart's alert rules without their `for` durations."""
     rules: dict[str, Any] = yaml.safe_load(ALERTS.read_text())
     for group in rules["groups"]:
@@ -353,7 +353,7 @@ def prometheus(program: Path, directory: Path, targets: Path, *alertmanagers: st
         "scrape_configs": [scrape],
         "alerting": {"alertmanagers": [{"static_configs": [{"targets": list(alertmanagers)}]}]},
     }
-    (directory / "alerts.yaml").write_text(yaml.safe_dump(impatient_alerts()))
+    (directory / "alerts.yaml").write_text(yaml.safe_dump(alerts_without_delay()))
     (directory / "prometheus.yaml").write_text(yaml.safe_dump(configuration))
     arguments = [f"--config.file={directory}/prometheus.yaml", f"--storage.tsdb.path={directory}/data"]
     # Alerts that are sent before Alertmanager listens are lost. By default, they are resent only after a minute.
@@ -389,7 +389,7 @@ async def result(client: httpx.AsyncClient, query: str) -> Any:
     return ((await answer(client, "/api/v1/query", query=query)) or {}).get("result")
 
 
-def with_room_and_expiry(status: NetworkStatus, now: datetime) -> NetworkStatus:
+def with_disk_usage_and_expiry(status: NetworkStatus, now: datetime) -> NetworkStatus:
     """Return the status with the fields that the network model lacks: disk usage and certificate expiry."""
     fuller = status.model_copy(deep=True)
     for volume in fuller.volumes:
@@ -424,11 +424,11 @@ async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(p
         ):
             async with httpx.AsyncClient(base_url=address) as client:
 
-                async def until_told(*alerts: str, panels: set[str]) -> None:
+                async def until_alerted(*alerts: str, panels: set[str]) -> None:
                     history.pass_time(MINUTE)
                     history.settle()
                     samples = measure(
-                        ReadOnlyContext(history.observe(), with_room_and_expiry(history.status, history.now))
+                        ReadOnlyContext(history.observe(), with_disk_usage_and_expiry(history.status, history.now))
                     )
                     metrics.network_measured("1", "prod", "bank", samples)
 
@@ -447,12 +447,12 @@ async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(p
                     await until(f"numbers in {panels}", these_are_shown)
 
                 scenarios.kill(history)
-                await until_told("CCFQuorumLost", "CCFMembersAwaited", panels=PANELS_OF_A_RECOVERY)
+                await until_alerted("CCFQuorumLost", "CCFMembersAwaited", panels=PANELS_OF_A_RECOVERY)
                 history.accept()
                 history.submit_shares()
                 history.settle()
                 metrics.recovery_ended(history.status.history[-1])
-                await until_told(panels=dashboard_queries().keys() - PANELS_OF_A_RECOVERY - PANELS_OF_THE_OPERATOR)
+                await until_alerted(panels=dashboard_queries().keys() - PANELS_OF_A_RECOVERY - PANELS_OF_THE_OPERATOR)
 
 
 async def test_prometheus_scrapes_the_operator_and_evaluates_the_alerts_and_dashboard_queries(

@@ -26,7 +26,7 @@ async def test_stage_container_does_not_time_out_while_it_reports_progress(
     operator = await world.operator()
     await world.open(recovery={"quorumLossWindow": "1s", "startDeadline": "20m", "candidateDeadline": "20m"})
     await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     held: list[Reading] = []
     released, enter = threading.Event(), Reading.enter
 
@@ -41,7 +41,7 @@ async def test_stage_container_does_not_time_out_while_it_reports_progress(
     async def report_progress(done: int) -> None:
         for reading in held:
             reading.reach(done)
-        await world.trigger_pass()
+        await world.trigger_reconcile()
         await world.watch.until(
             f"all candidates have read {done} bytes",
             lambda s: [(one.get("read") or {}).get("done") for one in candidates(s)] == [done] * 3,
@@ -61,8 +61,8 @@ async def test_stage_container_does_not_time_out_while_it_reports_progress(
     finally:
         released.set()
 
-    await world.members_asked()
+    await world.until_awaiting_members()
     assert world.watch.attempt["winner"]["node"] in nodes
     assert {(one["tries"], one.get("unstarted", 0)) for one in candidates(world.watch)} == {(0, 0)}
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()

@@ -10,10 +10,10 @@ from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from required_actions import required
 
-WORDS = "mount failed: exit status 32"
+MOUNT_ERROR = "mount failed: exit status 32"
 
 
-def told(watch: NetworkWatch, reason: str) -> list[dict[str, Any]]:
+def obstacles(watch: NetworkWatch, reason: str) -> list[dict[str, Any]]:
     return [one for one in watch.status.get("obstacles") or [] if one["reason"] == reason]
 
 
@@ -25,28 +25,28 @@ async def test_candidate_mount_failure_is_reported_until_the_mount_succeeds(worl
         call for call in operator.proxy.calls if "fieldSelector" in call.query and call.path.endswith("/events")
     ]
 
-    world.kubelet.trouble.unmountable = WORDS
+    world.kubelet.trouble.unmountable = MOUNT_ERROR
     world.kubelet.kill(*world.majority())
     await world.watch.until(
         "every candidate has the kubelet's words",
         lambda s: (
             (found := s.attempt.get("candidates") or [])
-            and all(WORDS in one.get("detail", "") for one in found)
+            and all(MOUNT_ERROR in one.get("detail", "") for one in found)
             and all(one["stage"] == "Attaching" for one in found)
         ),
     )
     status = world.watch.status
-    assert {one["source"] for one in told(world.watch, "FailedMount")} == {"Kubelet"}
-    assert WORDS in status["message"]
-    assert WORDS in status["attempt"]["message"]
-    assert WORDS in next(one["message"] for one in status["conditions"] if one["type"] == "Ready")
+    assert {one["source"] for one in obstacles(world.watch, "FailedMount")} == {"Kubelet"}
+    assert MOUNT_ERROR in status["message"]
+    assert MOUNT_ERROR in status["attempt"]["message"]
+    assert MOUNT_ERROR in next(one["message"] for one in status["conditions"] if one["type"] == "Ready")
     assert required(status) == "RemoveObstacle"
-    assert required(status, "targets")[0] in {one["object"] for one in told(world.watch, "FailedMount")}
+    assert required(status, "targets")[0] in {one["object"] for one in obstacles(world.watch, "FailedMount")}
 
     world.kubelet.trouble.unmountable = None
     await world.recovered()
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -65,8 +65,8 @@ async def test_unbound_pvc_is_reported_with_the_controller_message_until_it_is_b
     await world.operator()
     await world.create(storage={"storageClassName": storage_class} if storage_class is not None else {})
 
-    await world.watch.until("that it is told", lambda s: told(s, reason))
-    [one] = told(world.watch, reason)
+    await world.watch.until("that it is told", lambda s: obstacles(s, reason))
+    [one] = obstacles(world.watch, reason)
     assert (one["source"], one["object"].split()[0]) == ("Storage", "PersistentVolumeClaim")
     assert words in world.watch.status["message"]
     assert required(world.watch.status) == "RemoveObstacle"

@@ -88,10 +88,10 @@ async def test_reapplying_the_manifest_changes_nothing_while_the_operator_runs(
     assert again.returncode == 0, again.stderr
     assert difference.returncode == 0, difference.stdout
     after = await settled(gateway, namespace)
-    assert _of_the_user(after) == _of_the_user(before)
+    assert _without_status(after) == _without_status(before)
 
 
-def _of_the_user(network: Raw) -> Raw:
+def _without_status(network: Raw) -> Raw:
     """Return the object without the results of the operator's status writes."""
     metadata = {key: value for key, value in network["metadata"].items() if key != "resourceVersion"}
     metadata["managedFields"] = [one for one in metadata["managedFields"] if one.get("subresource") != "status"]
@@ -221,11 +221,11 @@ async def test_every_controller_log_line_names_its_network(
     create_network(minimal())
     name = (await first_pod(gateway, namespace))["metadata"]["name"]
 
-    async def told() -> list[Raw]:
+    async def log_lines() -> list[Raw]:
         lines = [json.loads(line) for line in running.log.read_text().splitlines(keepends=True) if line.endswith("\n")]
         return lines if name in {line["node"] for line in lines} else []
 
-    lines = await until("a line about the pod", told)
+    lines = await until("a line about the pod", log_lines)
     for line in lines:
         assert {"namespace", "network", "attempt", "node", "level", "timestamp", "logger"} <= set(line)
         if line["logger"].startswith("ccf_operator.controller."):

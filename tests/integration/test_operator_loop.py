@@ -64,7 +64,7 @@ async def claims(gateway: Gateway, namespace: str) -> list[str]:
     return [claim["metadata"]["name"] for claim in await gateway.list_claims(namespace, "bank")]
 
 
-async def adopted(gateway: Gateway, network: Raw) -> Raw:
+async def with_finalizer(gateway: Gateway, network: Raw) -> Raw:
     """Add the operator's finalizer, and return the updated network."""
     metadata = network["metadata"]
     await gateway.add_network_finalizer(metadata["namespace"], metadata["name"], metadata["uid"])
@@ -92,7 +92,7 @@ async def test_finalizer_is_added_before_any_effect_runs(
 async def test_plan_is_discarded_if_the_spec_changes_during_the_reconcile(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     interference = [True]
 
     def decide(_: Observation) -> Plan:
@@ -123,7 +123,7 @@ async def test_plan_is_discarded_if_the_spec_changes_during_the_reconcile(
 async def test_status_is_written_if_only_an_annotation_changes_during_the_reconcile(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
 
     def decide(_: Observation) -> Plan:
         done = control_plane.kubectl("annotate", "ccf", "bank", "by=another", "--overwrite", "--namespace", namespace)
@@ -140,7 +140,7 @@ async def test_status_is_written_if_only_an_annotation_changes_during_the_reconc
 
 
 async def test_unchanged_status_is_not_written(gateway: Gateway, namespace: str, create_network: Create) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     reconciler = reconciler_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
     while (await reconciler.reconcile()).outcome is Outcome.CHANGED:
         pass
@@ -155,7 +155,7 @@ async def test_unchanged_status_is_not_written(gateway: Gateway, namespace: str,
 async def test_failed_effect_is_reported_once_and_does_not_stop_other_effects(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     effects = (CreateNode("not-on-record"), ApplyIdentity(), CreateClaim(VOLUME))
     reconciler = reconciler_of(gateway, network, planning(NetworkStatus(), *effects))
 
@@ -175,16 +175,16 @@ async def test_status_altered_during_the_write_blocks_all_effects_and_the_field_
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
     """An admission policy could alter the status. Here, the gateway removes a field from the response."""
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     status = NetworkStatus(phase=Phase.RUNNING, message="as decided")
 
-    class Meddling(Gateway):
+    class AlteringGateway(Gateway):
         async def replace_status(self, *arguments: Any, **named: Any) -> Raw:
             written = await super().replace_status(*arguments, **named)
             return {**written, "status": {key: of for key, of in written["status"].items() if key != "message"}}
 
-    async with await Meddling.connect(str(control_plane.kubeconfig)) as meddling:
-        reconciler = reconciler_of(meddling, network, planning(status, CreateClaim(VOLUME)))
+    async with await AlteringGateway.connect(str(control_plane.kubeconfig)) as altering:
+        reconciler = reconciler_of(altering, network, planning(status, CreateClaim(VOLUME)))
         with pytest.raises(StatusNotPersisted, match=r"\.status\.message"):
             await reconciler.reconcile()
 
@@ -194,7 +194,7 @@ async def test_status_altered_during_the_write_blocks_all_effects_and_the_field_
 async def test_repeated_reconcile_failure_is_reported_in_one_event(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     failed = asyncio.Event()
     passes = itertools.count(1)
 
@@ -216,7 +216,7 @@ async def test_repeated_reconcile_failure_is_reported_in_one_event(
 async def test_no_effect_runs_until_the_reconciler_is_no_longer_withheld(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     reconciler = reconciler_of(gateway, network, planning(NetworkStatus(phase=Phase.RUNNING), CreateClaim(VOLUME)))
     reconciler.withheld = lambda: "the definition lacks .status.nodes"
     with pytest.raises(Withheld):
@@ -243,7 +243,7 @@ async def test_reconciler_ignores_a_recreated_network_with_the_same_name(
 async def test_only_own_nodes_that_may_be_running_are_queried_with_their_recorded_ids(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     uid = network["metadata"]["uid"]
     running, starting, foreign, silent = "bank-x-0", "bank-x-1", "bank-x-2", "bank-x-3"
     for name, owner in ((running, uid), (starting, uid), (foreign, "someone-else"), (silent, uid)):
@@ -290,7 +290,7 @@ async def test_only_own_nodes_that_may_be_running_are_queried_with_their_recorde
 async def test_kubernetes_nodes_are_unknown_instead_of_absent_without_read_permission(
     gateway: Gateway, namespace: str, create_network: Create, control_plane: ControlPlane
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     allowed = control_plane.kubectl(
         "create", "rolebinding", "all", "--clusterrole=cluster-admin", f"--user={control_plane.operator_user}",
         "--namespace", namespace,
@@ -358,7 +358,7 @@ def _serving() -> NetworkStatus:
 async def test_an_unchanged_status_gets_its_deprecated_fields_in_one_write(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     await gateway.replace_status(namespace, "bank", network["metadata"]["resourceVersion"], to_wire(_serving()))
     reconciler = reconciler_of(gateway, network, planning(_serving()))
 
@@ -373,7 +373,7 @@ async def test_an_unchanged_status_gets_its_deprecated_fields_in_one_write(
 async def test_an_api_server_that_drops_deprecated_fields_does_not_stop_the_loop(
     gateway: Gateway, namespace: str, create_network: Create, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    network = await adopted(gateway, create_network(minimal()))
+    network = await with_finalizer(gateway, create_network(minimal()))
     replace_status = gateway.replace_status
 
     async def without_fit(namespace: str, name: str, version: str, status: Raw, uid: str) -> Raw:

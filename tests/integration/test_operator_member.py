@@ -27,7 +27,7 @@ from ccf_operator.render.node_spec import Platform
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import provide, until
-from integration.operator_member import SECRET, Grant, condition, gone, lose_one, secret_of, usable
+from integration.operator_member import SECRET, Grant, condition, gone, kill_one_node, secret_of, usable
 from integration.operator_process import operator
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
@@ -38,7 +38,7 @@ from unit.domain.given import pod, record
 SPEC: dict[str, Any] = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 
-def asked_of_members(watch: NetworkWatch, since: int) -> set[str]:
+def required_member_actions(watch: NetworkWatch, since: int) -> set[str]:
     """Return the actions required of members since a status version.
 
     This omits actions for an administrator, such as checking a slow node.
@@ -46,7 +46,7 @@ def asked_of_members(watch: NetworkWatch, since: int) -> set[str]:
     return {required(status) for status in watch.statuses()[since:] if required(status, "actor") == Actor.MEMBERS}
 
 
-def has(nodes: int) -> Callable[[NetworkWatch], bool]:
+def has_node_count(nodes: int) -> Callable[[NetworkWatch], bool]:
     """Return a predicate that is true when the status has this number of nodes."""
     return lambda watch: len(watch.nodes()) == nodes
 
@@ -58,14 +58,14 @@ async def test_failed_minority_is_replaced_automatically(governed: World) -> Non
     await world.open(governance=SPEC)
     await world.write()
 
-    victim, version = await lose_one(world)
+    victim, version = await kill_one_node(world)
     await world.watch.until("it is no part of the service any more", gone(victim))
     await world.running()
 
     await world.write()
-    await world.at_rest()
-    await world.nothing_is_missing()
-    assert asked_of_members(world.watch, version) == set()
+    await world.until_replicated()
+    await world.assert_no_data_loss()
+    assert required_member_actions(world.watch, version) == set()
     key = world.consortium.operator.key_pem if world.consortium.operator else ""
     assert "".join(key.splitlines()[1:3]) not in json.dumps(world.watch.versions)
 
@@ -81,9 +81,9 @@ async def test_network_scales_down_and_up_automatically(governed: World) -> None
     for number in (2, 4):
         await world.api.patch(world.path, {"spec": {"nodes": number}})
         await world.running(number)
-        await world.watch.until("no others are left", has(number))
+        await world.watch.until("no others are left", has_node_count(number))
 
-    assert asked_of_members(world.watch, version) == set()
+    assert required_member_actions(world.watch, version) == set()
 
 
 @pytest.mark.extended
@@ -120,7 +120,7 @@ async def test_operator_member_proposes_to_open_a_recovered_service_and_members_
     await world.watch.until("the operator's member is active", usable)
 
     world.kubelet.kill(*world.majority())
-    await world.members_asked()
+    await world.until_awaiting_members()
     [proposal] = await world.watch.until(
         "the opening is proposed", lambda s: (s.status.get("governance") or {}).get("proposals")
     )
@@ -134,7 +134,7 @@ async def test_operator_member_proposes_to_open_a_recovered_service_and_members_
         for member in world.consortium.members:
             await client.submit_share(member)
     await world.running()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 async def _vote(client: GovernanceClient, world: World, proposal: str) -> None:
@@ -149,7 +149,7 @@ async def test_operator_member_proposes_certificate_renewal_and_members_vote(gov
     await world.open(governance=SPEC, certificates={"nodeValidityDays": 1, "serviceValidityDays": 1})
     await world.watch.until("the operator's member is active", usable)
     running.clock.advance(timedelta(hours=17).total_seconds())
-    await world.trigger_pass()
+    await world.trigger_reconcile()
 
     def waiting(watch: NetworkWatch) -> dict[str, Any] | None:
         return (watch.status.get("operatorMember") or {}).get("proposal")
@@ -173,7 +173,7 @@ OBSOLETE_NAMES = (
 )
 """An edit that renames the constitution's action to remove a node, as in CCF's operator sample (CCF facts §0.14)."""
 
-RENEWS_ALONE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
+RENEWAL_WITHOUT_VOTE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
 """The edit from docs/operate/operator-member.md that allows renewals without a vote."""
 
 
@@ -187,7 +187,7 @@ def change_constitution(world: World, change: tuple[str, str]) -> None:
 @pytest.mark.extended
 async def test_certificates_are_renewed_without_a_vote_and_the_service_stays_recoverable(governed: World) -> None:
     world = governed
-    change_constitution(world, RENEWS_ALONE)
+    change_constitution(world, RENEWAL_WITHOUT_VOTE)
     await world.operator()
     await world.open(governance=SPEC)
     await world.write()
@@ -206,14 +206,14 @@ async def test_certificates_are_renewed_without_a_vote_and_the_service_stays_rec
         return bool(watch.status["service"]["certificate"] != first and expiring["status"] == "False")
 
     await world.watch.until("they are renewed", are_renewed)
-    assert asked_of_members(world.watch, version) == set()
+    assert required_member_actions(world.watch, version) == set()
     await world.write()
-    await world.at_rest()
+    await world.until_replicated()
 
     world.kubelet.kill(*world.majority())
     await world.recovered()
     assert world.watch.status["recoveries"] == 1
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -224,7 +224,7 @@ async def test_action_unknown_to_the_constitution_reports_the_ccf_error_and_requ
     change_constitution(world, OBSOLETE_NAMES)
     await world.operator()
     await world.open(governance=SPEC)
-    _, version = await lose_one(world)
+    _, version = await kill_one_node(world)
 
     refused = await world.watch.until(
         "the refusal", lambda s: condition(s.status).get("reason") == "Refused" and condition(s.status)
@@ -279,7 +279,7 @@ async def test_a_message_that_is_out_of_date_is_not_sent(
     assert "proposals:create" in await why(0), "it was sent, and nobody is there"
 
 
-async def explained(gateway: Gateway, namespace: str, reason: str) -> str:
+async def condition_message(gateway: Gateway, namespace: str, reason: str) -> str:
     async def probe() -> str | None:
         network = await gateway.get_network(namespace, "bank")
         found = condition((network or {}).get("status") or {})
@@ -308,16 +308,16 @@ async def test_each_problem_with_the_member_secret_is_reported_until_it_is_fixed
         assert done.returncode == 0, done.stderr
 
     with operator(operator_kubeconfig, namespace, tmp_path / "operator.log"):
-        said = await explained(gateway, namespace, "SecretForbidden")
+        said = await condition_message(gateway, namespace, "SecretForbidden")
         assert f"{{namespace: {namespace}, secret: {SECRET}}}" in said
         assert "operatorMembers" in said
         grant()
-        said = await explained(gateway, namespace, "SecretMissing")
+        said = await condition_message(gateway, namespace, "SecretMissing")
         assert f"kubectl -n {namespace} create secret tls {SECRET}" in said
         put(secret_of(member, other.key_pem))
-        await explained(gateway, namespace, "SecretUnusable")
+        await condition_message(gateway, namespace, "SecretUnusable")
         put(secret_of(member))
-        await explained(gateway, namespace, "ServiceNotAsked")
+        await condition_message(gateway, namespace, "ServiceNotAsked")
         assert await gateway.list_pods(namespace, "bank"), "nothing else waits for it"
 
         control_plane.kubectl(

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.governance.messages import member_id
-from integration.operator_member import condition, gone, lose_one, usable
+from integration.operator_member import condition, gone, kill_one_node, usable
 from integration.rollouts import NEW_IMAGE, complete
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
@@ -56,7 +56,7 @@ async def test_documented_commands_enable_rotate_and_disable_the_operator_member
     assert '"lastSigned"' in shown
     await world.watch.until("the first key is used", is_member(tmp_path / "keys/operator_cert.pem"))
 
-    victim, _ = await lose_one(world)
+    victim, _ = await kill_one_node(world)
     await world.watch.until("it is no part of the service any more", gone(victim))
     await world.running()
 
@@ -64,7 +64,7 @@ async def test_documented_commands_enable_rotate_and_disable_the_operator_member
     await world.api.patch(world.path, {"spec": {"image": NEW_IMAGE}})
     await world.watch.until("all nodes are replaced", complete)
     await world.running()
-    await lose_one(world)
+    await kill_one_node(world)
     await world.watch.until("the permission has ended", lambda s: s.status["operatorMember"].get("proposal"))
 
     add, switch, remove = page.section("Rotate the key")

@@ -37,10 +37,10 @@ async def test_restoring_an_old_status_after_a_recovery_loses_no_data(world: Wor
     assert (await _annotations(world)).keys() == volume_annotations.keys()
     assert (await _identity(world)) == identity
     assert world.watch.status["counters"]["nextAttempt"] > before["counters"]["nextAttempt"]
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 async def _put_back(world: World, status: dict[str, Any]) -> None:

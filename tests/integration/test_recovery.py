@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.model import labels
-from integration.world.audit import pods_made_twice
+from integration.world.audit import reused_pod_names
 from integration.world.world import World
 
 
@@ -24,7 +24,7 @@ async def test_network_recovers_all_committed_writes_after_losing_its_majority(w
     world.kubelet.kill(*lost)
     volumes = {world.kubelet.runs[name].claim for name in lost}
     ledgers = {name: digest for name, digest in world.files().items() if name.partition("/")[0] in volumes}
-    await world.members_asked()
+    await world.until_awaiting_members()
     winner = world.watch.attempt["winner"]
     recovered = {node["name"] for node in world.watch.nodes(attempt=1) if node.get("joinedAt")}
     await world.watch.until("members can reach the recovered service", lambda s: selected_for_members(s) == recovered)
@@ -32,11 +32,11 @@ async def test_network_recovers_all_committed_writes_after_losing_its_majority(w
     await world.consortium.accept_recovery(world.node(backup), winner["serviceCertificate"])
     await world.running()
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     assert world.certificate() != before
     [attempt] = world.watch.status["history"]
     assert attempt["result"] == "Succeeded"
     assert int(attempt["txID"].partition(".")[2]) >= int(written.tx_id.partition(".")[2])
-    assert pods_made_twice(world.watch) == []
+    assert reused_pod_names(world.watch) == []
     assert ledgers
     assert ledgers.items() <= world.files().items(), "the recovery changed a file of the lost service"

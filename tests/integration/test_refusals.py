@@ -52,7 +52,7 @@ async def webhook_down(world: World) -> AsyncIterator[None]:
             ],
         },
     )
-    await _refuses(world.api, "POST", f"/api/v1/namespaces/{world.namespace}/pods", _POD)
+    await _until_refused(world.api, "POST", f"/api/v1/namespaces/{world.namespace}/pods", _POD)
     try:
         yield
     finally:
@@ -88,7 +88,7 @@ async def traffic_frozen(world: World) -> AsyncIterator[None]:
     )
     [pod, *_] = world.watch.pods
     change = {"metadata": {"labels": {labels.TRAFFIC: "maybe"}}}
-    await _refuses(world.api, "PATCH", f"/api/v1/namespaces/{world.namespace}/pods/{pod}", change)
+    await _until_refused(world.api, "PATCH", f"/api/v1/namespaces/{world.namespace}/pods/{pod}", change)
     try:
         yield
     finally:
@@ -96,7 +96,7 @@ async def traffic_frozen(world: World) -> AsyncIterator[None]:
             await world.api.ask("DELETE", f"{ADMISSION}/{kind}/{name}")
 
 
-async def _refuses(api: Api, method: str, path: str, body: dict[str, Any]) -> None:
+async def _until_refused(api: Api, method: str, path: str, body: dict[str, Any]) -> None:
     """Wait until the API server enforces a new rule, and so refuses a dry run of the request."""
     content = "application/merge-patch+json" if method == "PATCH" else "application/json"
     async with asyncio.timeout(PATIENCE):
@@ -180,7 +180,7 @@ async def _post_for_ever(world: World, path: str) -> None:
         await asyncio.sleep(0.05)
 
 
-async def limit(world: World, **most: int) -> None:
+async def set_quota(world: World, **most: int) -> None:
     """Create or update the namespace's ResourceQuota, and wait until it takes effect."""
     path = f"/api/v1/namespaces/{world.namespace}/resourcequotas"
     hard = {kind: str(number) for kind, number in most.items()}
@@ -217,7 +217,7 @@ async def test_unavailable_webhook_is_reported_and_does_not_fail_the_recovery_at
         assert (status["phase"], status["reason"]) == ("Recovering", "Candidates")
 
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
     assert [past["number"] for past in world.watch.status["history"]] == [1]
     assert not any("NothingRecovered" in str(status.get("reason")) for status in world.watch.statuses())
@@ -231,7 +231,7 @@ async def test_nodes_are_not_ready_while_a_policy_denies_their_traffic_label(wor
 
     async with traffic_frozen(world):
         world.kubelet.kill(*world.majority())
-        await world.members_asked()
+        await world.until_awaiting_members()
         winner = world.watch.attempt["winner"]
         await world.consortium.accept_recovery(world.node(winner["node"]), winner["serviceCertificate"])
         await world.watch.until(
@@ -247,13 +247,13 @@ async def test_nodes_are_not_ready_while_a_policy_denies_their_traffic_label(wor
 
     await world.running()
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.usefixtures("controllers")
 @pytest.mark.quick
 async def test_exceeded_quota_is_reported_and_refused_pvcs_do_not_count_as_lost(world: World) -> None:
-    await limit(world, persistentvolumeclaims=1, pods=1)
+    await set_quota(world, persistentvolumeclaims=1, pods=1)
     await world.operator()
     await world.create()
     await world.watch.until("the quota's words about both", lambda s: _kinds(s) == {"PersistentVolumeClaim", "Pod"})
@@ -263,11 +263,11 @@ async def test_exceeded_quota_is_reported_and_refused_pvcs_do_not_count_as_lost(
     assert required(status) == "RemoveObstacle"
     assert f"kubectl -n {world.namespace} describe resourcequota team" in status["nextStep"]
 
-    await limit(world, persistentvolumeclaims=3, pods=1)
+    await set_quota(world, persistentvolumeclaims=3, pods=1)
     await world.watch.until("the quota's words about pods", lambda s: _kinds(s) == {"Pod"})
     assert _reasons(world.watch) == {"QuotaExceeded"}
 
-    await limit(world, persistentvolumeclaims=3, pods=20)
+    await set_quota(world, persistentvolumeclaims=3, pods=20)
     await world.watch.until("the joiners have joined", lambda s: len(joined(s)) == 3)
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
     told = [str(status) for status in world.watch.statuses()]
@@ -294,7 +294,7 @@ async def test_persistent_api_server_throttling_is_reported_as_an_obstacle(world
         assert required(status) == "RemoveObstacle"
 
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
 
 

@@ -41,4 +41,4 @@ async def test_documented_commands_run_a_recovery_drill_without_data_loss(world:
     told = await follow("Check the result")
     assert "Quarterly drill" in told
     page.finish()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()

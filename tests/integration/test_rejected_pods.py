@@ -18,11 +18,11 @@ async def test_rejected_pods_do_not_count_as_terminated_until_the_kubelet_report
         lambda s: required(s.status) == "EndNodes" and set(required(s.status, "targets")) == set(lost),
     )
     await world.consortium.write(world.node(lost[0]), world.certificate())
-    await world.trigger_pass()
+    await world.trigger_reconcile()
     assert not [one for one in world.watch.statuses() if one.get("attempt")]
     assert not [one["name"] for one in world.watch.nodes() if one.get("ended")]
 
     for pod in lost:
         await world.api.ask("DELETE", world.kubelet.runs[pod].path)
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()

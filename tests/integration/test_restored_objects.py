@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.model import labels
 from integration.objects import until
-from integration.orphaned_volumes import create_again, decidable
+from integration.orphaned_volumes import adoptable_volumes, create_again
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
@@ -22,7 +22,7 @@ KINDS = {
 }
 
 
-async def ours(world: World) -> dict[str, Raw]:
+async def network_objects(world: World) -> dict[str, Raw]:
     """Return the network's objects that need an owner reference, by API path."""
     found: dict[str, Raw] = {}
     for kind in KINDS.values():
@@ -38,7 +38,7 @@ def uids(objects: dict[str, Raw]) -> dict[str, str]:
 
 async def owned_by(world: World, uid: str) -> None:
     async def probe() -> bool:
-        found = await ours(world)
+        found = await network_objects(world)
         return all(
             [one.get("uid") for one in raw["metadata"].get("ownerReferences") or [] if one.get("controller")] == [uid]
             for raw in found.values()
@@ -52,7 +52,7 @@ async def test_running_network_adopts_its_objects_that_lost_their_owner_referenc
     await world.open()
     await world.write()
     await operator.kill()
-    before = await ours(world)
+    before = await network_objects(world)
     for path in before:
         await world.api.patch(path, {"metadata": {"ownerReferences": None}})
     uid = (await world.api.get(world.path))["metadata"]["uid"]
@@ -61,11 +61,11 @@ async def test_running_network_adopts_its_objects_that_lost_their_owner_referenc
     await owned_by(world, uid)
 
     await world.running()
-    await world.nothing_is_missing()
-    assert uids(await ours(world)) == uids(before)
+    await world.assert_no_data_loss()
+    assert uids(await network_objects(world)) == uids(before)
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -76,11 +76,11 @@ async def test_recreated_network_adopts_the_objects_of_the_deleted_network(world
     await world.write()
     await world.delete()
     await world.watch.until("the end of the network", lambda s: s.gone)
-    left = {path: raw for path, raw in (await ours(world)).items() if not path.endswith("recovery")}
+    left = {path: raw for path, raw in (await network_objects(world)).items() if not path.endswith("recovery")}
     assert len(left) >= 4
 
     await create_again(world)
-    found = await world.watch.until("it can be decided", decidable)
+    found = await world.watch.until("it can be decided", adoptable_volumes)
     await world.decide("Adopt", found["token"])
     await world.recovered()
 
@@ -88,11 +88,11 @@ async def test_recreated_network_adopts_the_objects_of_the_deleted_network(world
     fixed = {
         path for path in left if path.rpartition("/")[2].startswith(("bank-nodes", "bank-trusted", "bank-service"))
     }
-    now = await ours(world)
+    now = await network_objects(world)
     for path in (*fixed, f"/api/v1/namespaces/{world.namespace}/services/bank"):
         assert now[path]["metadata"]["uid"] == left[path]["metadata"]["uid"]
         assert [one["uid"] for one in now[path]["metadata"]["ownerReferences"]] == [uid]
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended

@@ -63,8 +63,8 @@ async def test_three_nodes_are_upgraded_automatically_while_clients_write(govern
     assert {one["image"] for one in world.watch.nodes(serving=True)} == {NEW_IMAGE}
     assert not [status["requiredAction"] for status in world.watch.statuses()[version:] if status.get("requiredAction")]
     assert max(len(status["configuration"]["nodes"]) for status in world.watch.statuses()[version:]) <= 4
-    await world.at_rest()
-    await world.nothing_is_missing()
+    await world.until_replicated()
+    await world.assert_no_data_loss()
 
 
 async def test_rollout_waits_until_the_members_allow_the_new_code(governed: World) -> None:
@@ -106,5 +106,5 @@ async def test_network_is_upgraded_from_6_0_to_7_0_and_then_recovered(governed: 
 
     world.kubelet.kill(*world.majority())
     await world.recovered()
-    await world.at_rest()
-    await world.nothing_is_missing()
+    await world.until_replicated()
+    await world.assert_no_data_loss()

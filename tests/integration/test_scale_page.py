@@ -67,5 +67,5 @@ async def test_documented_commands_scale_a_network_and_replace_its_nodes(world: 
     await run(check.text)
     await world.watch.until("five other nodes serve", lambda _: old not in serving() and len(serving()) == 5)
 
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     page.finish()

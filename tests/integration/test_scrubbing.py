@@ -12,7 +12,7 @@ from integration.operator_member import SECRET, usable
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 
-OFTEN = {"scrubInterval": "1s"}
+FREQUENT_SCRUBBING = {"scrubInterval": "1s"}
 
 
 def ledgers_intact(watch: NetworkWatch) -> dict[str, Any]:
@@ -23,7 +23,7 @@ def ledgers_intact(watch: NetworkWatch) -> dict[str, Any]:
 @pytest.mark.quick
 async def test_scrubbing_verifies_every_volume_and_detects_corruption(world: World) -> None:
     await world.operator()
-    await world.open(snapshots=CHUNKS_OF_10, storage=OFTEN)
+    await world.open(snapshots=CHUNKS_OF_10, storage=FREQUENT_SCRUBBING)
     for _ in range(12):
         await world.write()
     found = await world.watch.until(
@@ -40,7 +40,7 @@ async def test_scrubbing_verifies_every_volume_and_detects_corruption(world: Wor
     message = ledgers_intact(world.watch)["message"]
     assert volume in message
     assert f"delete pod {node}" in message
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -52,17 +52,17 @@ async def test_scrubbing_detects_corruption_on_a_spare_volume(governed: World) -
     await world.watch.until("the operator's member is active", usable)
     for _ in range(12):
         await world.write()
-    await world.at_rest()
-    await world.api.patch(world.path, {"spec": {"nodes": 2, "storage": OFTEN}})
+    await world.until_replicated()
+    await world.api.patch(world.path, {"spec": {"nodes": 2, "storage": FREQUENT_SCRUBBING}})
 
-    def read_alone(watch: NetworkWatch) -> list[str]:
+    def verified_spare_volumes(watch: NetworkWatch) -> list[str]:
         checks = {one["name"]: one.get("check") or {} for one in watch.status["volumes"]}
         return [name for name, check in checks.items() if check.get("withoutNode") and check.get("wholeAt")]
 
-    [volume] = await world.watch.until("the spare volume is verified", read_alone)
+    [volume] = await world.watch.until("the spare volume is verified", verified_spare_volumes)
     await world.watch.until("so are the others", lambda s: ledgers_intact(s)["status"] == "True")
     first = min((world.kubelet.root / "volumes" / volume / "gen-0" / "ledger").glob("ledger_1-*.committed"))
     first.write_bytes(first.read_bytes()[:-100])
     await world.watch.until("it is told", lambda s: f"delete pvc {volume}" in ledgers_intact(s)["message"])
     assert ledgers_intact(world.watch)["reason"] == "SpareVolumeDamaged"
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()

@@ -8,7 +8,7 @@ from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from required_actions import required
 
-DESTROYS = ("kubectl taint", "delete pod", "delete ccf", '"Start"')
+DESTRUCTIVE_COMMANDS = ("kubectl taint", "delete pod", "delete ccf", '"Start"')
 
 
 def _obstacles(watch: NetworkWatch, reason: str) -> list[dict[str, str]]:
@@ -24,12 +24,12 @@ async def test_operator_reports_an_unreachable_open_service_and_stops_no_node(wo
     operator.firewall.closed = True
     await world.watch.until("it is suspected", lambda s: s.status["quorum"]["verdict"] == "Suspected")
     operator.clock.advance(60)
-    await world.trigger_pass()
+    await world.trigger_reconcile()
     await world.watch.until("the silence is told", lambda s: _obstacles(s, "Refused"))
-    told = world.watch.status
-    assert (required(told), required(told, "command")) == ("FixNetwork", None)
-    assert set(required(told, "targets")) == {one["name"] for one in world.watch.nodes()}
-    assert {one["source"] for one in told["obstacles"]} == {"Network"}
+    status = world.watch.status
+    assert (required(status), required(status, "command")) == ("FixNetwork", None)
+    assert set(required(status, "targets")) == {one["name"] for one in world.watch.nodes()}
+    assert {one["source"] for one in status["obstacles"]} == {"Network"}
     await world.write()
 
     operator.firewall.closed = False
@@ -39,7 +39,7 @@ async def test_operator_reports_an_unreachable_open_service_and_stops_no_node(wo
     statuses = [version.get("status") or {} for version in world.watch.versions[seen:]]
     assert not [one for one in statuses if one.get("attempt")]
     assert not [node for one in statuses for node in one["nodes"] if node.get("stop") or node.get("ended")]
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -48,17 +48,17 @@ async def test_wrong_cluster_domain_is_reported(world: World) -> None:
     await world.create()
     await world.watch.until("a joiner answers", lambda s: [one for one in s.nodes(command="Join") if one.get("nodeId")])
     operator.clock.advance(15)
-    await world.trigger_pass()
+    await world.trigger_reconcile()
     await world.watch.until(
         "it is noted that nobody has heard of it",
         lambda s: [one for one in s.nodes(command="Join") if one.get("unregisteredSince")],
     )
     operator.clock.advance(30)
-    await world.trigger_pass()
+    await world.trigger_reconcile()
     await world.watch.until("it is told", lambda s: _obstacles(s, "NotHeardOf"))
     await world.watch.until("names are suspected", lambda s: "clusterDomain" in s.status["nextStep"])
-    told = world.watch.status
-    assert (told["phase"], told["reason"]) == ("Creating", "Joining")
-    assert ".svc.wrong.invalid:8444" in told["message"]
-    assert required(told) == "FixNetwork"
-    assert not [command for command in DESTROYS if command in told["nextStep"]]
+    status = world.watch.status
+    assert (status["phase"], status["reason"]) == ("Creating", "Joining")
+    assert ".svc.wrong.invalid:8444" in status["message"]
+    assert required(status) == "FixNetwork"
+    assert not [command for command in DESTRUCTIVE_COMMANDS if command in status["nextStep"]]

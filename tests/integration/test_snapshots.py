@@ -23,12 +23,12 @@ from required_actions import nodes_to_trust
 EVERY_10 = {"txCount": 10}
 
 
-def starts(world: World) -> dict[str, int]:
+def startup_seqnos(world: World) -> dict[str, int]:
     """Return each serving node's startup seqno, from which it has replayed or replicated the ledger."""
     return {one["name"]: world.node(one["name"]).startup_seqno for one in world.watch.nodes(serving=True)}
 
 
-def plays(capability: Capability) -> bool:
+def simulator_supports(capability: Capability) -> bool:
     """Return whether the simulated CCF version has this capability."""
     return supports(CCFVersion.parse(VERSION), capability)
 
@@ -45,7 +45,7 @@ async def bring_snapshots_to_every_volume(world: World) -> None:
         newest = {max((one.seqno for one in complete_snapshots([it])), default=0) for it in directories}
         return len(newest) == 1 and 0 not in newest
 
-    if plays(Capability.BACKUP_SNAPSHOT_FETCH):
+    if simulator_supports(Capability.BACKUP_SNAPSHOT_FETCH):
         await until("that backups have fetched the newest snapshot", have_the_newest)
         return
     for snapshot in [path for directory in directories for path in directory.glob("snapshot_*.committed")]:
@@ -54,9 +54,9 @@ async def bring_snapshots_to_every_volume(world: World) -> None:
                 shutil.copyfile(snapshot, directory / snapshot.name)
 
 
-async def has_all(world: World) -> None:
+async def assert_complete_history(world: World) -> None:
     """Assert that every node has all committed entries, and serves receipts for the oldest and the newest."""
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     for one in world.watch.nodes(serving=True):
         for entry in (world.consortium.committed[0], world.consortium.committed[-1]):
             await world.consortium.receipt(world.node(one["name"]), world.certificate(), entry.tx_id)
@@ -69,12 +69,12 @@ async def test_nodes_start_from_snapshots_in_two_consecutive_recoveries(world: W
     for _ in range(2):
         for _ in range(12):
             await world.write()
-        await world.at_rest()
+        await world.until_replicated()
         await bring_snapshots_to_every_volume(world)
         world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
         await world.recovered()
-        assert min(starts(world).values()) > 10
-        await has_all(world)
+        assert min(startup_seqnos(world).values()) > 10
+        await assert_complete_history(world)
 
 
 @pytest.mark.extended
@@ -99,7 +99,7 @@ async def test_winner_is_not_chosen_until_the_concurrent_ledger_comparison_finis
     await world.recovered()
     scrubbers = {names.scrubber(one["name"]) for one in world.watch.nodes(serving=True)}
     await world.watch.until("the recovered nodes are scrubbed", lambda s: scrubbers & set(s.pods))
-    await has_all(world)
+    await assert_complete_history(world)
 
 
 @pytest.mark.quick
@@ -109,12 +109,12 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
     await world.open(nodes=1, snapshots=EVERY_10, recovery={"standingApproval": {"allVolumesVerified": True}})
     for _ in range(12):
         await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     await world.api.patch(world.path, {"spec": {"nodes": 3}})
     world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
     await world.recovered()
-    assert min(starts(world).values()) > 10
-    await has_all(world)
+    assert min(startup_seqnos(world).values()) > 10
+    await assert_complete_history(world)
 
 
 @pytest.mark.extended
@@ -129,11 +129,11 @@ async def test_operator_without_a_member_requests_timed_snapshots_from_the_prima
     await world.watch.until("and another", lambda s: s.status["requestedSnapshot"] != first)
     committed = TxID.parse(world.watch.status["requestedSnapshot"]["committed"])
 
-    async def is_made() -> bool:
+    async def snapshot_exists() -> bool:
         made = complete_snapshots((world.kubelet.root / "volumes").glob("*/gen-0/snapshots"))
         return any(one.seqno > committed.seqno for one in made)
 
-    await until("the snapshot is made", is_made)
+    await until("the snapshot is made", snapshot_exists)
 
 
 async def add_node_whose_backfill_waits(world: World) -> Raw:
@@ -142,7 +142,7 @@ async def add_node_whose_backfill_waits(world: World) -> Raw:
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"})
     for _ in range(12):
         await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     return await add_node(world)
 
 
@@ -169,7 +169,7 @@ async def test_new_node_joins_without_a_sender_if_the_ledger_is_known_to_fit_its
     world.kubelet.trouble.held_roles.add(labels.Role.SENDER.value)
     new = await add_node(world)
     assert world.node(new["name"]).startup_seqno >= 10
-    if plays(Capability.LEDGER_CHUNKS):  # nodes also serve the chunks before the snapshot
+    if simulator_supports(Capability.LEDGER_CHUNKS):  # nodes also serve the chunks before the snapshot
         for _ in range(12):  # so that the chunk with the snapshot's evidence is closed
             await world.write()
         world.kubelet.trouble.held_roles.remove(labels.Role.BACKFILL.value)
@@ -195,17 +195,17 @@ async def test_new_node_counts_for_quorum_immediately_but_gets_traffic_only_afte
     world.kubelet.trouble.held_roles.clear()
     await world.watch.until("it is whole", lambda s: s.nodes(name=new["name"], backfill=None))
     await world.watch.until("it gets clients", lambda s: labels.TRAFFIC in s.pods[new["name"]]["metadata"]["labels"])
-    await has_all(world)
+    await assert_complete_history(world)
 
 
 @pytest.mark.extended
 async def test_volume_with_a_pending_backfill_does_not_win_a_recovery_and_is_completed_later(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
-    await world.members_asked()
+    await world.until_awaiting_members()
     assert world.watch.attempt["winner"]["volume"] != new["volume"]
     await world.recovered(4)
     assert new["volume"] in {one["volume"] for one in world.watch.nodes(serving=True)}
-    await has_all(world)
+    await assert_complete_history(world)

@@ -40,7 +40,7 @@ def token(world: World) -> str:
     return str(world.watch.status["recoveryToken"])
 
 
-async def started(world: World) -> None:
+async def start_drill(world: World) -> None:
     """Start a drill, and keep writing until it has stopped all nodes and the attempt begins."""
     used = token(world)
     client = asyncio.create_task(keep_writing(world))
@@ -51,7 +51,7 @@ async def started(world: World) -> None:
 
 
 async def check_it_was_a_drill(world: World) -> None:
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     [past] = world.watch.status["history"]
     assert (past["result"], past["number"], past["start"]["decision"]) == ("Succeeded", 1, "drill")
     assert past["start"]["reason"] == "drill of March"
@@ -70,7 +70,7 @@ async def test_drill_loses_no_data_and_its_token_cannot_be_reused(world: World) 
     assert token(world) in refused["message"]
     used = token(world)
     await world.write()
-    await started(world)
+    await start_drill(world)
     await world.recovered()
     await check_it_was_a_drill(world)
     again = await decide(world, "again", "Start", used)

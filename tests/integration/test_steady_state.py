@@ -6,11 +6,11 @@ from itertools import takewhile
 
 import pytest
 
-from integration.steady_state import rested
+from integration.steady_state import until_network_idle
 from integration.world import impostors
 from integration.world.world import World
 
-NOTICED = 30.0
+DETECTION_TIMEOUT = 30.0
 """The timeout in seconds for detecting a change. It is much shorter than the interval between periodic reconciles."""
 
 
@@ -18,18 +18,18 @@ NOTICED = 30.0
 async def test_idle_network_causes_no_api_requests_and_changes_are_still_detected(world: World) -> None:
     operator = await world.operator()
     await world.open()
-    await rested(operator)
+    await until_network_idle(operator)
 
     await world.api.patch(f"{world.path}/status", {"status": {"phase": "Blocked"}})
     await world.watch.until("the change", lambda s: any(one.get("phase") == "Blocked" for one in s.statuses()))
-    await world.watch.until("that it is undone", lambda s: s.status["phase"] == "Running", within=NOTICED)
+    await world.watch.until("that it is undone", lambda s: s.status["phase"] == "Running", within=DETECTION_TIMEOUT)
 
-    await rested(operator)
+    await until_network_idle(operator)
     asked = len(operator.proxy.calls)
     names = [one["name"] for one in world.watch.nodes()]
     async with impostors.hung(*[world.node(name) for name in names[:2]]):
         await world.watch.until(
-            "that no quorum is seen", lambda s: s.status["quorum"].get("unseenSince"), within=NOTICED
+            "that no quorum is seen", lambda s: s.status["quorum"].get("unseenSince"), within=DETECTION_TIMEOUT
         )
     reads = list(takewhile(lambda call: not call.writes, operator.proxy.calls[asked:]))
     assert {"pods", "persistentvolumeclaims", "configmaps"} <= {call.path.rpartition("/")[2] for call in reads}

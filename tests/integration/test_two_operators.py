@@ -12,7 +12,7 @@ from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from integration.world.api import Raw
-from integration.world.audit import pods_made_twice
+from integration.world.audit import reused_pod_names
 from integration.world.network_watch import PATIENCE, NetworkWatch
 from integration.world.operators import RunningOperator
 from integration.world.proxy import Call
@@ -34,13 +34,13 @@ async def test_operator_applies_no_effects_after_losing_a_status_conflict(world:
     world.kubelet.kill(*world.majority())
     await world.recovered()
 
-    await world.nothing_is_missing()
-    assert pods_made_twice(world.watch) == []
+    await world.assert_no_data_loss()
+    assert reused_pod_names(world.watch) == []
     assert [past["number"] for past in world.watch.status["history"]] == [1]
     for one in (first, second):
         assert any(call.status == 409 for call in one.proxy.calls if writes_status(call)), "it never lost"
         assert any(call.status == 200 for call in one.proxy.calls if writes_status(call)), "it never won"
-        assert went_on_after_losing(one) == []
+        assert writes_after_conflict(one) == []
 
 
 @pytest.mark.extended
@@ -57,7 +57,7 @@ async def test_pod_creation_delayed_past_a_recovery_does_not_start_a_second_node
     names: list[str] = []
 
     async def hold(call: Call) -> None:
-        if call.method == "POST" and call.path.endswith("/pods") and _is_to_lose(call.json):
+        if call.method == "POST" and call.path.endswith("/pods") and _is_losing_candidate(call.json):
             names.append(call.json["metadata"]["name"])
             held.set()
             await arrive.wait()
@@ -72,7 +72,7 @@ async def test_pod_creation_delayed_past_a_recovery_does_not_start_a_second_node
     await world.operator(before=hold)
     await world.open()
     await world.write()
-    await world.at_rest()
+    await world.until_replicated()
     world.kubelet.kill(*[one["name"] for one in world.watch.nodes(serving=True)])
     async with asyncio.timeout(PATIENCE):
         await held.wait()
@@ -92,7 +92,7 @@ async def test_pod_creation_delayed_past_a_recovery_does_not_start_a_second_node
     await world.watch.until("the end of that", lambda s: name not in s.pods)
     assert world.kubelet.runs[name].node is None, "CCF ran on a generation that was claimed"
     await world.running()
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended
@@ -168,7 +168,7 @@ def writes_status(call: Call) -> bool:
     return call.method == "PUT" and call.path.endswith("/status")
 
 
-def went_on_after_losing(operator: RunningOperator) -> list[str]:
+def writes_after_conflict(operator: RunningOperator) -> list[str]:
     """Return the writes, except status writes, that followed a status conflict without a new observation."""
     wrong, lost = [], False
     for call in operator.proxy.calls:
@@ -181,7 +181,7 @@ def went_on_after_losing(operator: RunningOperator) -> list[str]:
     return wrong
 
 
-def _is_to_lose(pod: Raw) -> bool:
+def _is_losing_candidate(pod: Raw) -> bool:
     """Return whether a pod is the candidate on the last of three volumes. Among equal ledgers, the first one wins."""
     claims = [volume.get("persistentVolumeClaim", {}).get("claimName", "") for volume in pod["spec"]["volumes"]]
     return pod["metadata"]["labels"][labels.ROLE] == labels.Role.CANDIDATE.value and any(

@@ -57,7 +57,7 @@ async def test_documented_commands_run_pause_and_resume_a_rollout(world: World, 
     await run(second)
     await _follow_until_complete(world, terminal, step)
     await world.watch.until("the node is gone", lambda s: old not in [one["name"] for one in s.nodes(serving=True)])
-    await world.nothing_is_missing()
+    await world.assert_no_data_loss()
     page.finish()
 
 

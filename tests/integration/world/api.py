@@ -83,7 +83,9 @@ class Api:
         """Apply a merge patch. Raises ApiError or httpx.TransportError."""
         return await self.ask("PATCH", path, patch, content_type="application/merge-patch+json")
 
-    async def insist(self, method: str, path: str, body: Any = None, *, content_type: str = "application/json") -> None:
+    async def request_with_retries(
+        self, method: str, path: str, body: Any = None, *, content_type: str = "application/json"
+    ) -> None:
         """Retry a request until the API server answers. A 404 or 409 response counts as done."""
         while True:
             try:

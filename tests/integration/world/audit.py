@@ -23,7 +23,7 @@ def audit(watch: NetworkWatch, kubelet: Kubelet) -> list[str]:
     ]
 
 
-async def unlicensed(api: Api, network: str, call: Call) -> list[str]:
+async def unrecorded_pod_changes(api: Api, network: str, call: Call) -> list[str]:
     """Report a pod creation or deletion that the network's status did not record first.
 
     This reads the status directly from the API server, before the proxy forwards the request. `network` is the API path
@@ -45,7 +45,7 @@ async def unlicensed(api: Api, network: str, call: Call) -> list[str]:
     return [f"{name} was deleted, but the status says that it stays"] if stays else []
 
 
-def pods_made_twice(watch: NetworkWatch) -> list[str]:
+def reused_pod_names(watch: NetworkWatch) -> list[str]:
     """Return the names that more than one pod has used."""
     return sorted(name for name, uids in watch.pod_uids.items() if len(uids) > 1)
 

@@ -14,7 +14,7 @@ class Firewall:
     def __init__(self) -> None:
         self.closed = False
 
-    def stand_before(self, loop: asyncio.AbstractEventLoop) -> None:
+    def intercept(self, loop: asyncio.AbstractEventLoop) -> None:
         """Intercept all connections that `loop` opens from now on."""
         watched: Any = loop
         connect = watched.sock_connect

@@ -80,9 +80,9 @@ class Kubelet:
         await self.api.ask("POST", "/api/v1/nodes", {"metadata": {"name": machine}})
         info = {"bootID": str(uuid.uuid4()), **dict.fromkeys(_INFO, "")}
         await self.api.patch(f"/api/v1/nodes/{machine}/status", {"status": {"nodeInfo": info, **here}})
-        await self.say_ready(machine, "True")
+        await self.set_ready(machine, "True")
 
-    async def say_ready(self, machine: str, status: str) -> None:
+    async def set_ready(self, machine: str, status: str) -> None:
         """Set a Kubernetes node's Ready condition to `True`, or to `Unknown` for an unreachable kubelet."""
         condition = {"type": "Ready", "status": status, "reason": "Test", "message": ""}
         await self.api.patch(f"/api/v1/nodes/{machine}/status", {"status": {"conditions": [condition]}})
@@ -167,7 +167,7 @@ class Kubelet:
             "target": {"apiVersion": "v1", "kind": "Node", "name": machine},
         }
         if self.schedules:
-            await self.api.insist("POST", f"{run.path}/binding", binding)
+            await self.api.request_with_retries("POST", f"{run.path}/binding", binding)
         await run.run()
 
     async def _place(self, raw: Raw, directory: Path) -> tuple[Path, str]:
@@ -270,11 +270,11 @@ class Kubelet:
             },
         }
         merge = "application/merge-patch+json"
-        await self.api.insist("POST", "/api/v1/persistentvolumes", volume)
+        await self.api.request_with_retries("POST", "/api/v1/persistentvolumes", volume)
         bound = {"metadata": {"uid": uid}, "spec": {"volumeName": name}}
-        await self.api.insist("PATCH", path, bound, content_type=merge)
+        await self.api.request_with_retries("PATCH", path, bound, content_type=merge)
         status = {"metadata": {"uid": uid}, "status": {"phase": "Bound", "capacity": size}}
-        await self.api.insist("PATCH", f"{path}/status", status, content_type=merge)
+        await self.api.request_with_retries("PATCH", f"{path}/status", status, content_type=merge)
 
 
 def _claim_subnet() -> str:

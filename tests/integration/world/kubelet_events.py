@@ -17,7 +17,7 @@ class KubeletEvents:
     pod: Raw
     _written: dict[tuple[str, str], Raw] = field(default_factory=dict)
 
-    async def tell(self, reason: str, message: str) -> None:
+    async def record(self, reason: str, message: str) -> None:
         """Record a Warning event. Raises ApiError or httpx.TransportError."""
         now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         metadata = self.pod["metadata"]

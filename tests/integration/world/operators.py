@@ -82,7 +82,7 @@ class RunningOperator:
 
         async def live() -> None:
             stop = asyncio.Event()
-            firewall.stand_before(asyncio.get_running_loop())
+            firewall.intercept(asyncio.get_running_loop())
             serving = asyncio.create_task(serve(settings, stop, clock), name=name)
             loop = asyncio.get_running_loop()
             begun.set_result(cls(name, proxy, loop, serving, stop, ended, firewall, clock, settings.health_port))
@@ -118,7 +118,7 @@ class RunningOperator:
         ended, _ = await asyncio.wait({asyncio.wrap_future(self._ended)}, timeout=PATIENCE)
         assert ended, f"{self.name} does not end:\n" + "\n".join(map(repr, asyncio.all_tasks(self._loop)))
 
-    async def at_rest(self) -> None:
+    async def until_idle(self) -> None:
         """Wait until the operator has sent no API request for a second. It is then idle, as no step takes that long."""
         asked = -1
         while asked != (asked := sum(not call.watches for call in self.proxy.calls)):  # noqa: ASYNC110

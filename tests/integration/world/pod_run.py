@@ -58,7 +58,7 @@ class PodRun:
     """Whether its kubelet reaches the API server."""
     printed: dict[str, str] = field(default_factory=dict)
     """The output of the containers that run as separate processes, by container name."""
-    _told: asyncio.Event = field(default_factory=asyncio.Event)
+    _status_changed: asyncio.Event = field(default_factory=asyncio.Event)
     _deleted: asyncio.Event = field(default_factory=asyncio.Event)
     _status: Raw = field(default_factory=dict)
     _alive: bool = False
@@ -94,7 +94,7 @@ class PodRun:
         message = "Pod was rejected: Predicate NodeAffinity failed"
         none = {"initContainerStatuses": None, "containerStatuses": None, "conditions": None}
         self._status = {"phase": "Failed", "reason": "NodeAffinity", "message": message, **none}
-        self._told.set()
+        self._status_changed.set()
 
     async def run(self) -> None:
         """Run the containers until they exit. Then wait for the pod's deletion, and complete it."""
@@ -107,10 +107,10 @@ class PodRun:
                 await self._run_command(container)
             else:
                 await self._mount()
-                self._say("Pending", stage={"running": {"startedAt": _now()}}, ccf=_WAITING)
+                self._set_status("Pending", stage={"running": {"startedAt": _now()}}, ccf=_WAITING)
                 await self._run_containers()
             await self._deleted.wait()
-            await self._go()
+            await self._finish_deletion()
         finally:
             reporting.cancel()
             if self.node is not None:
@@ -121,18 +121,18 @@ class PodRun:
         events = KubeletEvents(self.api, self.raw)
         while (why := self.trouble.unmountable) is not None and not self._deleted.is_set():
             self._status = {"phase": "Pending", "hostIP": "192.0.2.1"}
-            self._told.set()
-            await events.tell("FailedMount", f'MountVolume.SetUp failed for volume "ledger" : {why}')
+            self._status_changed.set()
+            await events.record("FailedMount", f'MountVolume.SetUp failed for volume "ledger" : {why}')
             await interruptible_sleep(self._deleted, 0.5)  # the retry interval
 
     async def _run_containers(self) -> None:
         if not await self._configured():
-            self._say("Failed", stage={"terminated": _not_located()}, ccf=_WAITING)
+            self._set_status("Failed", stage={"terminated": _not_located()}, ccf=_WAITING)
             return
         code, message = await self._stage()
         staged = {"terminated": _ended(code, message)}
         if code != 0:
-            self._say("Failed", stage=staged, ccf=_WAITING)
+            self._set_status("Failed", stage=staged, ccf=_WAITING)
         elif (image := self._container("containers", CCF)["image"]) in self.trouble.unpullable:
             backs_off = {"reason": "ImagePullBackOff", "message": f'Back-off pulling image "{image}"'}
             await self._never_start(staged, {"waiting": backs_off})
@@ -141,9 +141,9 @@ class PodRun:
 
     async def _never_start(self, staged: Raw, ccf: Raw) -> None:
         """Keep the pod Pending until it is deleted. No container runs in that time, and CCF never starts."""
-        self._say("Pending", stage=staged, ccf=ccf)
+        self._set_status("Pending", stage=staged, ccf=ccf)
         await self._deleted.wait()
-        self._say("Failed", stage=staged, ccf=ccf)
+        self._set_status("Failed", stage=staged, ccf=ccf)
 
     async def _stage(self) -> tuple[int, str]:
         """Run `stage` on the volume until it exits."""
@@ -163,11 +163,11 @@ class PodRun:
             running = _container_status(container["name"], {"running": {"startedAt": _now()}}, ready=True)
             self._status = {"phase": "Running", "podIP": self.address, "containerStatuses": [running]}
             self._status["podIPs"] = [{"ip": self.address}]
-            self._told.set()
+            self._status_changed.set()
         code, message = await self._run_program(container)
         status = _container_status(container["name"], {"terminated": _ended(code, message)}, ready=False)
         self._status = {"phase": "Succeeded" if code == 0 else "Failed", "containerStatuses": [status]}
-        self._told.set()
+        self._status_changed.set()
 
     async def _run_command(self, container: Raw) -> None:
         """Run the image's program with the container's arguments. The simulator replaces the real image."""
@@ -175,7 +175,7 @@ class PodRun:
             waiting = {"reason": "ImagePullBackOff", "message": f'Back-off pulling image "{container["image"]}"'}
             status = _container_status(container["name"], {"waiting": waiting}, ready=False)
             self._status = {"phase": "Pending", "containerStatuses": [status]}
-            self._told.set()
+            self._status_changed.set()
             return
         started = command(container["image"], *container.get("args", ()))
         if container["command"][0] == "sha256sum":
@@ -188,7 +188,7 @@ class PodRun:
         ended = {"terminated": _ended(process.returncode or 0, "")}
         status = _container_status(container["name"], ended, ready=False)
         self._status = {"phase": "Failed" if process.returncode else "Succeeded", "containerStatuses": [status]}
-        self._told.set()
+        self._status_changed.set()
 
     async def _run_program(self, container: Raw) -> tuple[int, str]:
         """Run the operator's stage or backup program. Return its exit code and termination message."""
@@ -210,7 +210,7 @@ class PodRun:
                 await self._start_node()
                 assert self.node is not None
                 running = {"running": {"startedAt": started}}
-                self._say("Running", stage=staged, ccf=running, ready=True)
+                self._set_status("Running", stage=staged, ccf=running, ready=True)
                 how = await self._until_end(self.node)
             except NodeExit as error:
                 how = error
@@ -218,7 +218,7 @@ class PodRun:
             self._alive = False
             self.dns.withdraw(name)
         ccf = {"terminated": {**_ended(how.code, how.stderr[-2048:]), "startedAt": started}}
-        self._say("Succeeded" if how.code == 0 else "Failed", stage=staged, ccf=ccf)
+        self._set_status("Succeeded" if how.code == 0 else "Failed", stage=staged, ccf=ccf)
 
     async def _start_node(self) -> None:
         container = self._container("containers", CCF)
@@ -244,14 +244,14 @@ class PodRun:
             await node.stop()
         return await ending
 
-    async def _go(self) -> None:
+    async def _finish_deletion(self) -> None:
         """Report the final status and then delete the Pod, as a kubelet does. Finalizers can still hold the object."""
-        while self._told.is_set() or not self.reports:  # noqa: ASYNC110 - the report itself is under way
+        while self._status_changed.is_set() or not self.reports:  # noqa: ASYNC110 - the report itself is under way
             await asyncio.sleep(0.01)
         options = {"gracePeriodSeconds": 0, "preconditions": {"uid": self.uid}}
-        await self.api.insist("DELETE", self.path, options)
+        await self.api.request_with_retries("DELETE", self.path, options)
 
-    def _say(self, phase: str, *, stage: Raw, ccf: Raw, ready: bool = False) -> None:
+    def _set_status(self, phase: str, *, stage: Raw, ccf: Raw, ready: bool = False) -> None:
         self._status = {
             "phase": phase,
             "podIP": self.address,
@@ -264,20 +264,22 @@ class PodRun:
             "initContainerStatuses": [_container_status(STAGE, stage, ready="terminated" in stage)],
             "containerStatuses": [_container_status(CCF, ccf, ready=ready)],
         }
-        self._told.set()
+        self._status_changed.set()
 
     async def _report(self) -> None:
         """Send the latest status to the API server whenever it is reachable."""
         while True:
-            await self._told.wait()
+            await self._status_changed.wait()
             if not self.reports:
                 await asyncio.sleep(0.05)
                 continue
             status = self._status
             patch = {"metadata": {"uid": self.uid}, "status": status}
-            await self.api.insist("PATCH", f"{self.path}/status", patch, content_type="application/merge-patch+json")
+            await self.api.request_with_retries(
+                "PATCH", f"{self.path}/status", patch, content_type="application/merge-patch+json"
+            )
             if status is self._status:
-                self._told.clear()
+                self._status_changed.clear()
 
     def _container(self, kind: str, name: str) -> Raw:
         container: Raw = next(one for one in self.raw["spec"][kind] if one["name"] == name)
@@ -293,13 +295,13 @@ class PodRun:
             where[mount["mountPath"]].mkdir(parents=True, exist_ok=True)
         where.setdefault(WRITABLE, self.volume)  # Mounts below this path have the same relative paths as on the volume.
 
-        def really(path: str) -> str:
+        def host_path(path: str) -> str:
             for seen in sorted(where, key=len, reverse=True):
                 if path == seen or path.startswith(f"{seen}/"):
                     return str(where[seen]) + path[len(seen) :]
             return path
 
-        return really
+        return host_path
 
     def _visible_volume(self) -> Path:
         """Return the volume, or the pod's private copy of it if its runtime does not share files with the host."""
@@ -353,16 +355,16 @@ def _read(path: str) -> Any:
     return json.loads(Path(path).read_text())
 
 
-def _localised(value: Any, really: Callable[[str], str], address: str) -> Any:
+def _localised(value: Any, host_path: Callable[[str], str], address: str) -> Any:
     """Rewrite CCF's configuration to use host paths and to bind to the pod's address. Nothing else changes."""
     if isinstance(value, dict):
         return {
-            key: f"{address}:{one.rpartition(':')[2]}" if key == "bind_address" else _localised(one, really, address)
+            key: f"{address}:{one.rpartition(':')[2]}" if key == "bind_address" else _localised(one, host_path, address)
             for key, one in value.items()
         }
     if isinstance(value, list):
-        return [_localised(one, really, address) for one in value]
-    return really(value) if isinstance(value, str) else value
+        return [_localised(one, host_path, address) for one in value]
+    return host_path(value) if isinstance(value, str) else value
 
 
 _WAITING = {"waiting": {"reason": "PodInitializing"}}

@@ -16,7 +16,7 @@ from aiohttp import web
 from integration.control_plane import ControlPlane
 
 READING = frozenset({"GET", "HEAD"})
-_HANDED_ON = ("authorization", "accept", "content-type", "user-agent")
+_FORWARDED_HEADERS = ("authorization", "accept", "content-type", "user-agent")
 
 
 @dataclass
@@ -133,7 +133,7 @@ class ApiProxy:
                 await self._heard.wait()
 
     @property
-    def gave_up(self) -> int:
+    def abandoned_count(self) -> int:
         """The number of requests that the operator abandoned before their responses arrived."""
         return self._abandoned
 
@@ -176,7 +176,7 @@ class ApiProxy:
             await self.before(call)
             if self._dead:
                 raise Severed
-            return await self._hand_on(call, request)
+            return await self._forward(call, request)
         except Refused as refused:
             call.status = refused.status
             return web.Response(status=refused.status)
@@ -184,8 +184,8 @@ class ApiProxy:
             _abort(request)
             return web.Response(status=503)
 
-    async def _hand_on(self, call: Call, request: web.Request) -> web.StreamResponse:
-        headers = {name: request.headers[name] for name in _HANDED_ON if name in request.headers}
+    async def _forward(self, call: Call, request: web.Request) -> web.StreamResponse:
+        headers = {name: request.headers[name] for name in _FORWARDED_HEADERS if name in request.headers}
         headers["accept-encoding"] = "identity"  # The API server would otherwise compress long lists.
         async with self._http.request(call.method, request.rel_url, data=call.body or None, headers=headers) as answer:
             content_type = answer.headers.get("content-type", "application/json")

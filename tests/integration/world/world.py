@@ -19,7 +19,7 @@ from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane
 from integration.manifests import member, minimal, without_share
 from integration.world.api import Api, Raw
-from integration.world.audit import audit, unlicensed
+from integration.world.audit import audit, unrecorded_pod_changes
 from integration.world.cluster_dns import ClusterDns
 from integration.world.consortium import Consortium, Written
 from integration.world.kubelet import Kubelet
@@ -59,7 +59,7 @@ class World:
     consortium: Consortium
     watch: NetworkWatch
     operators: list[RunningOperator] = field(default_factory=list)
-    unlicensed: list[str] = field(default_factory=list)
+    unrecorded_pod_changes: list[str] = field(default_factory=list)
     """Messages about pod creations and deletions that an operator requested without recording them in the status."""
 
     @property
@@ -92,7 +92,7 @@ class World:
         """Start an operator. It is killed when the world is torn down."""
 
         async def check_first(call: Call) -> None:
-            self.unlicensed += await unlicensed(self.api, self.path, call)
+            self.unrecorded_pod_changes += await unrecorded_pod_changes(self.api, self.path, call)
             await before(call)
 
         started = await RunningOperator.start(
@@ -115,7 +115,7 @@ class World:
         allowed = {str(call) for call in calls if call.status in _DONE}
         return [f"{call} is forbidden" for call in calls if call.status == 403 and str(call) not in allowed]
 
-    async def told(self) -> None:
+    async def until_events_published(self) -> None:
         """Wait until the status has no pending events."""
         await self.watch.until("that all is told", lambda s: not s.status.get("pendingEvents"))
 
@@ -175,7 +175,7 @@ class World:
         """Request the deletion of the network."""
         await self.api.ask("DELETE", self.path)
 
-    async def trigger_pass(self) -> None:
+    async def trigger_reconcile(self) -> None:
         """Trigger a reconcile by changing an annotation that has no meaning."""
         await self.api.patch(self.path, {"metadata": {"annotations": {"looked": uuid.uuid4().hex}}})
 
@@ -192,12 +192,12 @@ class World:
 
     async def recovered(self, nodes: int = 3) -> None:
         """Have the members accept the recovered service, and wait until the network is Running with all its nodes."""
-        await self.members_asked()
+        await self.until_awaiting_members()
         winner = self.watch.attempt["winner"]
         await self.consortium.accept_recovery(self.node(winner["node"]), winner["serviceCertificate"])
         await self.running(nodes)
 
-    async def members_asked(self) -> None:
+    async def until_awaiting_members(self) -> None:
         """Wait until the recovery attempt reaches AwaitingMembers."""
         await self.watch.until("members are asked", lambda s: s.attempt.get("phase") == "AwaitingMembers")
 
@@ -206,7 +206,7 @@ class World:
         [node, *_] = [one["name"] for one in self.watch.nodes(serving=True)]
         return await self.consortium.write(self.node(node), self.certificate())
 
-    async def at_rest(self) -> None:
+    async def until_replicated(self) -> None:
         """Wait until all serving nodes hold the same ledger and have committed all of it."""
         nodes = [self.node(one["name"]) for one in self.watch.nodes(serving=True)]
         async with asyncio.timeout(PATIENCE):
@@ -215,7 +215,7 @@ class World:
             ):
                 await asyncio.sleep(0.02)  # poll the nodes
 
-    async def nothing_is_missing(self) -> None:
+    async def assert_no_data_loss(self) -> None:
         """Assert that every serving node eventually has all the entries that were reported as committed."""
         for one in self.watch.nodes(serving=True):
             node, ends_at = self.node(one["name"]), time.monotonic() + PATIENCE
@@ -235,8 +235,8 @@ class World:
 
     def majority(self) -> list[str]:
         """Return the primary and enough other serving nodes that the rest cannot form a quorum."""
-        living = sorted(self.watch.nodes(serving=True), key=lambda one: not self.leads(one["name"]))
-        return [one["name"] for one in living[: len(living) // 2 + 1]]
+        running_world = sorted(self.watch.nodes(serving=True), key=lambda one: not self.leads(one["name"]))
+        return [one["name"] for one in running_world[: len(running_world) // 2 + 1]]
 
     def files(self) -> dict[str, str]:
         """Return the digest of every file on every volume."""
@@ -259,7 +259,7 @@ def joined(watch: NetworkWatch) -> list[str]:
 
 
 @asynccontextmanager
-async def living(
+async def running_world(
     control_plane: ControlPlane, namespace: str, directory: Path, members: Sequence[GeneratedMember]
 ) -> AsyncIterator[World]:
     """Yield a world with three Kubernetes nodes and no operator yet. Check the invariants on exit."""
@@ -275,7 +275,9 @@ async def living(
             tasks = [asyncio.create_task(kubelet.run()), asyncio.create_task(watch.follow())]
             try:
                 yield world
-                assert not (broken := [*audit(watch, kubelet), *world.unlicensed, *world.forbidden()]), broken
+                assert not (broken := [*audit(watch, kubelet), *world.unrecorded_pod_changes, *world.forbidden()]), (
+                    broken
+                )
             finally:
                 for operator in world.operators:
                     await operator.kill()

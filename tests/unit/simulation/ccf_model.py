@@ -1,6 +1,6 @@
-"""A model of CCF as far as an operator sees it: logs, elections, commits, joining, recovery, and what nodes answer.
+"""A model of CCF as the operator sees it: logs, elections, commits, joining, recovery and node responses.
 
-Entries are signed by default. Nothing here knows how decisions are made. What it does is what CCF facts §7 to §9 say.
+Entries are signed by default. The model is independent of the operator's decisions, and follows CCF facts §7 to §9.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def digest(text: str) -> str:
 
 @dataclass(frozen=True)
 class Entry:
-    """One transaction; `what` is unique. The rest is set where it changes."""
+    """One transaction. `what` is unique. The optional fields are set only if the transaction changes them."""
 
     view: int
     what: str
@@ -43,7 +43,7 @@ class Entry:
     status: str | None = None
     nodes: frozenset[str] | None = None
     elected: bool = False
-    """Whether it is the first of a primary that has just been elected."""
+    """Whether this is the first entry of a newly elected primary."""
     signed: bool = True
     """False if no signature follows it directly. The next signed entry then signs it too."""
 
@@ -92,7 +92,7 @@ def configurations(log: Log) -> list[tuple[int, frozenset[str]]]:
 
 @dataclass
 class Generation:
-    """What one generation of a volume holds: entries after the first `base`, which are in its ancestors."""
+    """The entries in one generation of a volume. The first `base` entries of the ledger are in its ancestors."""
 
     base: int
     entries: Log = field(default_factory=list)
@@ -124,9 +124,9 @@ class Process:
     mute: bool = False
     slow: bool = False
     answers_after: float = 0.0
-    """Seconds until it answers whoever asks."""
+    """The response delay in seconds."""
     gets: int = 10**6
-    """So many entries at most arrive."""
+    """The maximum number of entries that it receives."""
     side: int = 0
     commit: int = 0
     view: int = 0
@@ -136,21 +136,21 @@ class Process:
     row_in: str | None = None
     """The key of the service whose node table has a Pending row for it. The row outlives the process."""
     joined: str | None = None
-    """Of a joiner: what it calls itself since it was told that it is trusted, be it that nothing else has arrived."""
+    """The state that a joiner reports once it learns that it is trusted, even before it receives any entry."""
     certificate: str | None = None
-    """Of a joiner: of the service it was told to join."""
+    """The certificate of the service that a joiner is configured to join."""
     partial: bool = False
-    """Of a candidate: some of the ledger it was given could not be read."""
+    """Whether part of a candidate's ledger was unreadable."""
     startup_seqno: int = 0
-    """Of a candidate: seqno of the snapshot that it has started from."""
+    """The seqno of the snapshot that a candidate started from."""
     lie: int = 0
-    """Of a candidate: what it says wrongly (`Ccf.answers`)."""
+    """Selects the value that a candidate reports incorrectly. See `Ccf.answers`."""
     replaying: bool = False
-    """Of a candidate: whether it is still replaying the public ledger."""
+    """Whether a candidate is still replaying the public ledger."""
     reading: int = 0
-    """So many ticks until it has read its private ledger, once that has begun."""
+    """The ticks that remain while it reads its private ledger."""
     rotten: bool = False
-    """It will not come to the end of that."""
+    """Whether it crashes while it reads its private ledger."""
     decrypted: bool = False
     replies_before_writing: bool = False
     """Whether it reports a commit before it writes it if it needs no other node, as from CCF 7.0.15."""
@@ -185,7 +185,7 @@ class Process:
         self.alive = self.leads = False
 
     def take(self, log: Log) -> None:
-        """Become a copy of a primary's log: what differs is cut off."""
+        """Copy the primary's log, and discard conflicting entries."""
         assert log[: len(self.prefix)] == self.prefix, "a node never changes what its ancestors hold"
         disk, entries = self.disk, log[len(self.prefix) :]
         while disk.entries[: disk.synced] != entries[: disk.synced]:
@@ -202,7 +202,7 @@ class Process:
             self.discard_unsigned()
 
     def active(self) -> list[tuple[int, frozenset[str]]]:
-        """The configurations in which a quorum is needed, as its own log tells."""
+        """Return the configurations that need a quorum, according to this node's log."""
         found = configurations(self.log)
         committed = [c for c in found if c[0] <= self.commit]
         return [*committed[-1:], *(c for c in found if c[0] > self.commit)]
@@ -216,14 +216,14 @@ def majority_of(nodes: frozenset[str], some: set[str]) -> bool:
 
 
 class Ccf:
-    """All processes there ever were, and how they talk."""
+    """All CCF processes, including terminated ones, and the communication between them."""
 
     def __init__(self) -> None:
         self.processes: dict[str, Process] = {}
         self.written = 0
         self.rows_gone: set[str] = set()
         self.next_joiners_get: list[int] = []
-        """How many entries at most each of the next joiners is sent."""
+        """The maximum number of entries that each of the next joiners receives."""
         self.always_reports_state = False
         """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.12 do."""
         self.replays_slowly = False
@@ -260,10 +260,10 @@ class Ccf:
         self.written += 1
         return f"{what} {self.written}"
 
-    # Talking
+    # Consensus and replication
 
     def group(self, process: Process) -> list[Process]:
-        """Those of the same service that a process can talk to, itself included."""
+        """Return the processes of the same service that `process` can reach, including itself."""
         key = service_of(process.log)
         return [
             p
@@ -272,7 +272,7 @@ class Ccf:
         ]
 
     def leader(self, key: str | None) -> Process | None:
-        """Whoever leads a service with a quorum."""
+        """Return the service's primary if it has a quorum."""
         for process in self.processes.values():
             if process.leads and process.runs and service_of(process.log) == key and self._has_quorum(process):
                 return process
@@ -283,7 +283,7 @@ class Ccf:
         return all(majority_of(nodes, there) for _, nodes in process.active())
 
     def tick(self) -> None:
-        """Time for what happens by itself: primaries step down, others are elected, joiners ask, logs spread."""
+        """Advance one step: primaries step down, nodes hold elections, joiners register, and logs replicate."""
         for process in list(self.processes.values()):
             process.unwritten = 0
             if process.leads and process.runs and not self._has_quorum(process):
@@ -309,7 +309,7 @@ class Ccf:
         if any(self._has_quorum(p) and p.view >= process.view for p in mine):
             return
         if not any(process.node_id in nodes for _, nodes in process.active()):
-            return  # one that is being retired may still lead (CCF facts §7.2)
+            return  # A retiring node can still become primary (CCF facts §7.2).
         votes = {p.node_id for p in group if end_of(signed_part(p.log)) <= end_of(signed_part(process.log))}
         process.primary = None
         if not process.leads:
@@ -323,7 +323,7 @@ class Ccf:
             process.append(Entry(process.view, self._new("election"), elected=True))
 
     def spread(self, leader: Process, to: Iterable[Process] | None = None) -> None:
-        """Replicate to those that are not slow, and commit."""
+        """Replicate to the followers that are not slow, and commit."""
         for follower in self.group(leader) if to is None else to:
             known = follower is not leader and follower.node_id in self._known(leader)
             if not known or follower.slow or follower.view > leader.view:
@@ -356,7 +356,7 @@ class Ccf:
         if leader is None or leader.side != joiner.side:
             return
         if joiner.certificate != f"PEM {service_of(leader.log)}":
-            joiner.alive = False  # it cannot verify whom it asks (CCF facts §7.1)
+            joiner.alive = False  # It cannot verify the certificate of its join target (CCF facts §7.1).
             return
         joiner.registered, joiner.row_in = True, service_of(leader.log)
         if status_of(leader.log) in (OPENING, RECOVERING) and joiner.node_id not in leader.nodes():
@@ -364,7 +364,7 @@ class Ccf:
         if joiner.node_id in leader.nodes():
             joiner.joined = _part_of(leader)
 
-    # What members and clients do
+    # Member and client actions
 
     def remove_pending_rows(self, node_ids: set[str]) -> None:
         for process in self.processes.values():
@@ -379,13 +379,13 @@ class Ccf:
         leader.append(Entry(leader.view, self._new(status), status=status))
 
     def begin_reading(self, leader: Process, ticks: int) -> None:
-        """The last share is there: all that know of it read their private ledgers."""
+        """Start reading the private ledger on each node that knows of the last recovery share."""
         for process in self.group(leader):
             if status_of(process.log) == WAITING:
                 process.reading = ticks
 
     def end_of_reading(self, process: Process) -> None:
-        """Only who is primary at the end of its own reading opens the service (CCF facts §8.8)."""
+        """Finish reading. A node opens the service only if it is the primary at this moment (CCF facts §8.8)."""
         process.reading = 0
         if process.rotten:
             process.alive = process.leads = False
@@ -395,7 +395,7 @@ class Ccf:
             self.change_status(process, OPEN)
 
     def write(self, leader: Process, to: Iterable[Process] | None = None) -> tuple[int, Entry]:
-        """A client's transaction, replicated to all or only to some."""
+        """Append a client transaction, and replicate it to all followers or only to `to`."""
         entry, unwritten = Entry(leader.view, self._new("write")), leader.unwritten
         leader.append(entry)
         if leader.replies_before_writing and self._known(leader) == {leader.node_id}:
@@ -404,7 +404,7 @@ class Ccf:
         self.spread(leader, to)
         return seqno, entry
 
-    # What a node answers
+    # Node responses
 
     def answers(self, process: Process) -> NodeAnswers:
         if process.mute or process.frozen:
@@ -459,7 +459,7 @@ class Ccf:
         return _lying(told, process.lie) if status == RECOVERING and len(process.nodes()) == 1 else told
 
     def _before_service(self, process: Process) -> NodeAnswers:
-        """What a joiner answers until it is trusted, and a candidate until it has replayed the public ledger."""
+        """Return the response of a joiner that is not trusted yet, or of a candidate that is still replaying."""
         answers = NodeAnswers(
             reached=True, node_id=process.node_id, has_no_consensus=True, ready_app=False, ready_gov=False
         )
@@ -482,10 +482,10 @@ class Ccf:
                 yield NodeRow(other.node_id, "Pending", False, where)
 
     def _removable(self, process: Process) -> frozenset[str]:
-        """Nodes whose rows may go: their retirement is committed, and marked so.
+        """Return the nodes whose rows can be deleted, because their retirement is marked as committed.
 
-        A primary marks those whom a proposal removes at once. Those who went with a service that was lost are marked by
-        the next reconfiguration or election (CCF facts §7.2).
+        The primary marks a node immediately if a proposal removes it. The nodes of a lost service are marked at the
+        next reconfiguration or election (CCF facts §7.2).
         """
         committed = process.log[: process.commit]
         found = configurations(committed)
@@ -497,19 +497,19 @@ class Ccf:
         return marked - (found[-1][1] if found else frozenset()) - self._rows_gone(process)
 
     def _rows_gone(self, process: Process) -> frozenset[str]:
-        """As far as a node has heard: one that was removed hears nothing more."""
+        """Return the deleted rows that a node knows of. A removed node receives no more updates."""
         return frozenset(self.rows_gone) if process.node_id in process.nodes() else frozenset()
 
 
 def _part_of(process: Process) -> str:
-    """What a node calls itself that is a part of a service, and those that join through it."""
+    """Return the state that a node in a service reports. Nodes that join through it inherit this state."""
     if process.joined is not None and not process.decrypted:
         return process.joined
     return "PartOfPublicNetwork" if recoveries_in(process.log) > 0 and not process.decrypted else "PartOfNetwork"
 
 
 def _lying(told: NodeAnswers, how: int) -> NodeAnswers:
-    """What a candidate says instead: another count of recoveries, another service before it, more than it has."""
+    """Falsify a candidate's response: its recovery count (1), previous service (2) or ledger length (3)."""
     network = told.network
     assert network is not None
     assert network.create_tx_id is not None
@@ -526,7 +526,7 @@ def _lying(told: NodeAnswers, how: int) -> NodeAnswers:
 
 
 def read_lineage(generations: Iterable[Generation]) -> Log | None:
-    """The log that generations hold together, None if something is missing between two of them."""
+    """Return the combined log of the generations, or None if there is a gap between them."""
     log: Log = []
     for generation in generations:
         if generation.base > len(log):
@@ -536,5 +536,5 @@ def read_lineage(generations: Iterable[Generation]) -> Log | None:
 
 
 def damaged(generation: Generation, keep: int) -> Generation:
-    """The same with all but the first `keep` entries unreadable."""
+    """Return a copy of the generation in which only the first `keep` entries are readable."""
     return replace(generation, entries=generation.entries[:keep])

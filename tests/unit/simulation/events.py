@@ -1,4 +1,4 @@
-"""Random events: what can happen to a network, drawn by hypothesis and applied to a history."""
+"""Random events that Hypothesis generates and applies to a network's history."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ REFUSABLE: tuple[type[fx.Effect], ...] = (
 
 @dataclass(frozen=True)
 class Event:
-    """Something that happens; `pick` chooses to whom among those there are, `how` is what else there is to choose."""
+    """One event. `pick` selects its target, and `how` selects a variant."""
 
     kind: str
     pick: int = 0
@@ -98,7 +98,7 @@ def _rot(_: History, pod: Pod, how: int) -> None:
 
 
 def _lie(history: History, pod: Pod, how: int) -> None:
-    """A candidate of which nothing is known yet will not tell the truth."""
+    """Make a candidate that has no result yet report false values."""
     attempt = history.status.attempt
     unknown = {c.node for c in attempt.candidates if c.result is None} if attempt is not None else set()
     if pod.process is not None and pod.name in unknown:
@@ -106,7 +106,7 @@ def _lie(history: History, pod: Pod, how: int) -> None:
 
 
 def _torn_pass(history: History, pick: int, how: int) -> None:
-    """Something happens while the operator looks: what it saw of the cluster is older than what nodes say."""
+    """Apply an event during an observation, so that the cluster state is older than the nodes' responses."""
     meanwhile: tuple[Callable[[], None], ...] = (
         lambda: _on_pod(lambda history, pod, how: history.kill(pod.name))(history, pick, how),
         lambda: _on_pod(lambda history, pod, how: history.delete_by_hand(pod.name))(history, pick, how),
@@ -123,7 +123,7 @@ def _partition(history: History, pick: int, how: int) -> None:
             pod.process.side = (pick >> number) & 1 if how % 3 else 0
     if how % 3 == 1:
         for pod in history.processes():
-            history.append_in_vain(pod.name, how)
+            history.append_uncommitted(pod.name, how)
 
 
 def _write(history: History, pick: int, how: int) -> None:
@@ -154,7 +154,7 @@ def _cut(history: History, pick: int, how: int) -> None:
 
 
 def _operator(history: History, _pick: int, how: int) -> None:
-    """The operator reaches no node any more, or does again."""
+    """Disconnect the operator from all nodes, or reconnect it."""
     if how % 2 == 0:
         history.cut_operator_off()
     else:
@@ -162,12 +162,11 @@ def _operator(history: History, _pick: int, how: int) -> None:
 
 
 def _believed_gone(history: History, pick: int, how: int) -> None:
-    """People say of machines that they are gone, and they are not.
+    """Declare hosts lost while they are still running.
 
-    What lies between the control plane and some machines fails, as a switch or a firewall does: neither the API server
-    nor the operator hears of them, while their nodes go on and reach one another and clients. After a while somebody,
-    or the controller of the cloud, taints them out-of-service or deletes their Kubernetes Nodes. What is to delete
-    their pods may be late, as a controller manager that has failed over is.
+    A switch or firewall separates the hosts from the API server and the operator. Their CCF nodes still reach each
+    other and their clients. An administrator or the cloud controller then taints the hosts out-of-service or deletes
+    their Nodes. Pod deletion can be delayed, for example by a failover of the controller manager.
     """
     for number, machine in enumerate(history.cluster.machines.values()):
         if machine.on and (pick >> number) & 1:
@@ -176,7 +175,10 @@ def _believed_gone(history: History, pick: int, how: int) -> None:
 
 
 def _came_back(history: History, pick: int, how: int) -> None:
-    """Some or all (0) are heard again; their kubelets come back too or not, and what was said is taken back or not."""
+    """Reconnect some hosts, or all if `pick` is 0.
+
+    `how` selects whether their taints and Node deletions are undone, and whether their kubelets reconnect too.
+    """
     for number, machine in enumerate(history.cluster.machines.values()):
         if not machine.on or not (machine.given_up or machine.cut) or (pick and not (pick >> number) & 1):
             continue
@@ -187,7 +189,7 @@ def _came_back(history: History, pick: int, how: int) -> None:
 
 
 def _refuse(history: History, pick: int, how: int) -> None:
-    """The API server refuses some kinds of effects from now on, or (0) none."""
+    """Make the API server refuse some kinds of effects, or none if `how` is 0."""
     history.refused = (
         frozenset(kind for number, kind in enumerate(REFUSABLE) if (pick >> (number % 5)) & 1) if how else frozenset()
     )
@@ -205,7 +207,7 @@ def _lose_claim(history: History, pick: int, how: int) -> None:
 
 
 def _delete_claim(history: History, pick: int, how: int) -> None:
-    """Somebody deletes one or all (7) of the claims, used or not; their volumes stay or go along."""
+    """Delete one PVC, or all if `how` is 7, even if in use. `how` also selects whether the volumes are retained."""
     claims = sorted(name for name, claim in history.cluster.claims.items() if not claim.deleting)
     if claims:
         chosen = claims if how == 7 else [claims[pick % len(claims)]]
@@ -227,7 +229,7 @@ def _old_status(history: History, pick: int, how: int) -> None:
 
 
 def _edited_status(history: History, pick: int, how: int) -> None:
-    """Somebody edits the status: parts of it are gone, or say what is not so."""
+    """Edit the status so that some fields are missing or wrong."""
     status = history.status
     edits: tuple[dict[str, object], ...] = (
         {"nodes": []},
@@ -265,26 +267,26 @@ def _decide(history: History, pick: int, how: int) -> None:
 
 
 def _decide_late(history: History, pick: int, how: int) -> None:
-    """A decision about what was shown before: it must change nothing of what is shown now."""
+    """Approve with an earlier token, which must not affect the current choice."""
     history.shown_token()
     if history.tokens:
         history.decide(Action.APPROVE, token=history.tokens[pick % len(history.tokens)])
 
 
 def _fill(history: History, pick: int, how: int) -> None:
-    """A volume has no room any more, or has some again."""
+    """Fill a volume, or free its disk space."""
     if names := sorted(history.cluster.claims):
         change = history.cluster.drain if how % 4 == 0 else history.cluster.fill
         change(names[pick % len(names)])
 
 
 def _lag(history: History, pick: int, how: int) -> None:
-    """The next joiners receive so much of the ledger at most."""
+    """Limit how many ledger entries the next joiners receive."""
     history.ccf.next_joiners_get = [(0, 3, 8, 10**6)[(pick + number) % 4] for number in range(1 + how % 3)]
 
 
 def _stuck(history: History, pick: int, how: int) -> None:
-    """The next pods come no further than some state; or those that are stuck are freed."""
+    """Make the next pods get stuck in one state, or unblock the stuck pods."""
     states = (PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED)
     if how < 5:
         history.cluster.sticks += [states[how]] * (1 + pick % 3)
@@ -308,11 +310,11 @@ PARTS = (
     "history",
     "quorum",
 )
-"""Parts of a status that are decided from."""
+"""The status fields that decisions depend on."""
 
 
 def _old_part(history: History, pick: int, how: int) -> None:
-    """One part of an older status is put back, and the rest stays as it is."""
+    """Restore one field from an older status, and keep the others."""
     if history.statuses:
         older = history.statuses[max(0, len(history.statuses) - 1 - (1, 3, 8, 14, 20, 40, 60, 10**6)[how])]
         part = PARTS[pick % len(PARTS)]
@@ -320,14 +322,14 @@ def _old_part(history: History, pick: int, how: int) -> None:
 
 
 TAKEN_AWAY: dict[str, Callable[[History, int, int], None]] = {"delete claim": _delete_claim}
-"""What is in use is deleted."""
+"""Events that delete a resource that is in use."""
 
 PUT_BACK: dict[str, Callable[[History, int, int], None]] = {
     "old status": _old_status,
     "edited status": _edited_status,
     "old part": _old_part,
 }
-"""A status of before is put back, or somebody edits it."""
+"""Events that restore an older status or edit the status."""
 
 HAPPENS: dict[str, Callable[[History, int, int], None]] = {
     "pass": _pass,
@@ -373,9 +375,9 @@ HAPPENS: dict[str, Callable[[History, int, int], None]] = {
 
 PEOPLE = frozenset({"decide", "decide late", "start"})
 MISLED = frozenset({"lose status", *PUT_BACK})
-"""After these what is known of ends may be gone, and a person may have to start a recovery."""
+"""Events that can erase proof of termination, so that an administrator may have to start the recovery."""
 LOSSY = frozenset({"power cut", "lose claim", "damage", "lie", "take finalizer", *TAKEN_AWAY}) | MISLED
-"""After these something may really be missing, and a person may have to be asked."""
+"""Events that can lose data, so that a recovery may need approval."""
 
 UNDECIDED = tuple(kind for kind in HAPPENS if kind not in PEOPLE)
 HARMLESS = tuple(kind for kind in UNDECIDED if kind not in LOSSY)
@@ -383,18 +385,18 @@ _OFTEN = ("pass", "passes", "passes", "write", "kill", "delete", "accept", "shar
 
 
 def events(*kinds: str, least: int = 12, most: int = 60) -> st.SearchStrategy[list[Event]]:
-    """Sequences of events of these kinds, in which passes, writes, ends and members' acts are frequent."""
+    """Return a strategy for event sequences that favours reconciles, writes, terminations and member actions."""
     drawn = st.sampled_from([*kinds, *(kind for kind in _OFTEN if kind in kinds)])
     return st.lists(st.builds(Event, drawn, st.integers(0, 31), st.integers(0, 7)), min_size=least, max_size=most)
 
 
 def event_sequence(*steps: str | tuple[str, int, int]) -> list[Event]:
-    """Events that were found to go wrong once; a name alone stands for its first kind."""
+    """Build a fixed sequence, such as a regression example. A name alone means that `pick` and `how` are 0."""
     return [Event(step, 0, 0) if isinstance(step, str) else Event(*step) for step in steps]
 
 
 def happen(history: History, sequence: list[Event]) -> None:
-    """Apply the events one after the other; what must hold is checked after each."""
+    """Apply the events in order, and check the invariants after each."""
     for event in sequence:
         (HAPPENS.get(event.kind) or POWER[event.kind])(history, event.pick, event.how)
         history.check()

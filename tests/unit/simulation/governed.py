@@ -1,4 +1,4 @@
-"""Histories of a network whose operator has a member of its own: nobody else decides about nodes."""
+"""Histories of a network with an operator member, which proposes all node changes."""
 
 from __future__ import annotations
 
@@ -24,15 +24,15 @@ OPENING_ACTION = "transition_service_to_open"
 
 @dataclass
 class Consortium:
-    """What the services know of members and proposals, as long as the network lives."""
+    """The members and proposals of a network's services. This state lasts as long as the network."""
 
     acknowledged: bool = False
     open: list[tuple[str, ProposalState]] = field(default_factory=list)
-    """Open proposals with the key of the service they were made to."""
+    """Open proposals, each with the key of its service."""
     made: int = 0
 
     def said(self, process: Process) -> GovernanceState:
-        """What a node answers."""
+        """Return the governance state that a node reports."""
         key = service_of(process.log)
         return GovernanceState(
             members=(
@@ -46,9 +46,9 @@ class Consortium:
 
 
 class GovernedHistory(History):
-    """The constitution lets the operator's member trust and remove nodes alone; an opening takes the members.
+    """A history in which the operator member trusts and removes nodes without a vote. An opening needs a vote.
 
-    With `alone` False it takes them for everything.
+    If `alone` is False, every proposal needs the members' votes.
     """
 
     def __init__(self, nodes: int = 3, *, alone: bool = True, **spec: object) -> None:
@@ -58,7 +58,7 @@ class GovernedHistory(History):
         self.alone = alone
         self.late_now = False
         self.recorded: HighWaterMark | None = None
-        """What was on record as committed when the operator last looked."""
+        """The high-water mark at the operator's last observation."""
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         self.recorded = self.status.high_water_mark
@@ -70,7 +70,7 @@ class GovernedHistory(History):
         return replace(observation, governance=self.consortium.said(pod.process))
 
     def trusted(self) -> frozenset[str]:
-        """CCF node ids of those who are part of the service."""
+        """Return the IDs of the trusted CCF nodes."""
         leader = self.leader()
         assert leader is not None
         return leader.nodes()
@@ -93,7 +93,7 @@ class GovernedHistory(History):
                 super().carry_out(effect, status)
 
     def _led(self, through: str) -> Process | None:
-        """The primary to which a node passes what it is sent."""
+        """Return the primary to which a node forwards its requests."""
         pod = self.cluster.pods.get(through)
         if pod is None or not self.hears(pod) or pod.process is None or not pod.process.log:
             return None
@@ -118,7 +118,7 @@ class GovernedHistory(History):
             self.ccf.change_nodes(leader, after)
 
     def _after(self, leader: Process, actions: tuple[Action, ...]) -> frozenset[str] | None:
-        """Who is trusted once these actions are applied; None where CCF refuses them all."""
+        """Return the trusted nodes after these actions, or None if CCF rejects the proposal."""
         removed = {a["args"]["node_id"] for a in actions if a["name"] == "remove_node"}
         trusted = {a["args"]["node_id"] for a in actions if a["name"] == "transition_node_to_trusted"}
         if trusted - {p.node_id for p in self.ccf.processes.values() if p.registered}:
@@ -126,10 +126,10 @@ class GovernedHistory(History):
         return (leader.nodes() | trusted) - removed
 
     def _check_quorum_is_safe(self, before: frozenset[str], after: frozenset[str]) -> None:
-        """That those who stay, live and have all that is committed are a majority of the next configuration.
+        """Check that the remaining nodes that are alive and caught up form a majority of the next configuration.
 
-        Of what an operator has just seen, not of a message that comes late. What was committed since the last mark is
-        on its way to every node, and nobody can tell yet who does not get it.
+        The check skips delayed requests, which are not based on a current observation. It ignores commits after the
+        high-water mark, because the operator cannot know yet which nodes will not receive them.
         """
         leader, mark = self.leader(), self.recorded
         committed = leader.commit if leader is not None else 0
@@ -142,7 +142,7 @@ class GovernedHistory(History):
             raise Violation(f"those who stay are no quorum any more: {len(before)} became {len(after)}")
 
     def trust_and_remove(self) -> None:
-        """The members vote for what the status asks them to; where the operator decides alone, nobody is asked."""
+        """Vote for the proposal in the status. No vote is requested if the operator member decides alone."""
         leader, own = self.leader(), self.status.operator_member
         if leader is None or status_of(leader.log) != OPEN or own is None or own.proposal is None:
             return
@@ -154,7 +154,7 @@ class GovernedHistory(History):
                     self._apply(leader, proposal.actions, after)
 
     def accept(self) -> None:
-        """The members vote for the opening of the recovered service, where it is proposed."""
+        """Vote to open the recovered service, if that is proposed."""
         leader = self.recovering_leader()
         if leader is None or status_of(leader.log) != RECOVERING:
             return
@@ -179,7 +179,7 @@ def _opened(nodes: int, alone: bool) -> GovernedHistory:
 
 
 def opened(nodes: int = 3, *, alone: bool = True) -> GovernedHistory:
-    """A network that is open, with some transactions."""
+    """Return an open network with some transactions."""
     history = copy.deepcopy(_opened(nodes, alone))
     for _ in range(3):
         history.write()

@@ -1,4 +1,4 @@
-"""A network's history: the operator's passes, what fate, clients and members do, and what must hold at every moment."""
+"""Simulates a network's history: reconciles, faults, and client and member actions, with invariant checks."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ from unit.simulation.ccf_model import (
 )
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
-from unit.simulation.status_invariants import assert_refusals_are_told, assert_told
+from unit.simulation.status_invariants import assert_refusals_are_reported, assert_status_is_actionable
 
 NOTHING_HEARD = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 HOST_DATA = digest("policy")
@@ -63,7 +63,7 @@ INPUTS = SpecReferences(
 
 
 class History:
-    """One network on one cluster. Every method is something that can happen; `check` is called after each."""
+    """One network on one cluster. Its methods are the possible events, and `check` is called after each event."""
 
     def __init__(self, nodes: int = 3, machines: int = 5, **spec: object) -> None:
         self.volume_snapshots: dict[str, VolumeSnapshotView] = {}
@@ -88,44 +88,44 @@ class History:
         self.cluster = Kubernetes(self.ccf, machines)
         self.status = NetworkStatus()
         self.committed: dict[int, Entry] = {}
-        """What clients have seen committed, by seqno."""
+        """The entries that clients saw committed, by seqno."""
         self.committed_at: dict[Entry, datetime] = {}
         """When clients first saw each entry committed."""
         self.decisions: list[DecisionView] = []
-        """What people have decided; each names the token it was given for."""
+        """The recovery decisions. Each names the token that it applies to."""
         self.tokens: list[str] = []
-        """Tokens that were ever shown."""
+        """The tokens that the status has shown."""
         self.given_up: set[str | None] = set()
-        """Keys of services whose nodes people have had ended."""
+        """Keys of the services whose nodes an administrator chose to stop."""
         self.late: list[tuple[fx.Effect, NetworkStatus]] = []
-        """Effects of an operator that stopped between writing the status and doing them."""
+        """Effects of an operator that crashed after it wrote the status and before it applied them."""
         self.decided: set[fx.PublishEvent] = set()
-        """Events that were to be published once a status was written, and it was."""
+        """Events that must be published, because the status of their plan was written."""
         self.published: set[fx.PublishEvent] = set()
-        """Those that were."""
+        """Events that were published."""
         self.dies_after: int | None = None
-        """After so many more effects that leave a trace the operator stops, once, and another starts."""
+        """The operator crashes and restarts once, after this many more effects that change the cluster."""
         self.leaves_late = False
-        """Whether what that one had under way takes effect during the next pass, or not at all."""
+        """Whether a crashed operator's pending effects apply during the next reconcile. Otherwise they are lost."""
         self.asked = 0
-        """Plans that were made."""
+        """The number of plans computed so far."""
         self.lost_claims: set[tuple[str, str]] = set()
-        """Claims that people have deleted, with their UIDs."""
+        """The names and UIDs of the PVCs that an administrator deleted."""
         self.of_two = Action.APPROVE
-        """What a person decides where there are two services: to go on with the recovered one, or with the other."""
+        """The decision if there are two services: Approve keeps the recovered service, and Abort keeps the other."""
         self.cut_off_since: datetime | None = None
-        """Since when the operator reaches no node of this network, nor of another."""
+        """When the operator lost its connection to all nodes of all networks."""
         self.asked_at: dict[str, datetime] = {}
-        """Since when nodes have been asked that have not answered yet."""
-        self.had_their_chance: set[str] = set()
-        """Nodes that have not answered in their full time."""
+        """The start time of each pending request, by node."""
+        self.timed_out_nodes: set[str] = set()
+        """Nodes whose last request timed out."""
         self.refused: frozenset[type[fx.Effect]] = frozenset()
         """Kinds of effects that the API server refuses."""
         self.refusals = RefusedEffects(self._seconds)
         self.least_trusted = 0
-        """How many trusted nodes the disruption budget keeps."""
+        """The number of trusted nodes that the PodDisruptionBudget requires."""
         self.statuses: list[NetworkStatus] = []
-        """All that were written, the newest last, since the status was last lost."""
+        """Every status written since the status was last lost, oldest first."""
         self.must = Invariants()
 
     # The operator
@@ -134,7 +134,7 @@ class History:
         return self.now.timestamp()
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
-        """What a pass shows; `between` happens after the cluster was asked, and before its nodes are."""
+        """Return an observation. `between` runs after the cluster is read and before the nodes are polled."""
         pods, claims, machines = self.cluster.pod_views(), self.cluster.claim_views(), self.cluster.machine_views()
         running = [pod for pod in self.cluster.pods.values() if self._is_asked(pod)]
         between()
@@ -170,15 +170,15 @@ class History:
         )
 
     def _is_asked(self, pod: Pod) -> bool:
-        """Whether the operator asks a pod's node; one that was rejected is asked where it was known."""
+        """Return whether the operator polls a pod. It polls a rejected pod only if it knows the node's ID."""
         record = self.status.node(pod.name)
         known = pod.rejected is not None and record is not None and record.node_id is not None
         return pod.seen.running or (known and pod.seen.terminated is None)
 
     def cut_operator_off(self) -> None:
-        """The operator reaches no node any more, as behind a network policy or on a machine that lost its pod network.
+        """Disconnect the operator from all nodes, as a NetworkPolicy or a failed pod network on its host would.
 
-        The nodes reach one another, clients reach them, and kubelets and the API server all of it.
+        The connections of nodes, clients, kubelets and the API server are otherwise unaffected.
         """
         self.cut_off_since = self.cut_off_since or self.now
 
@@ -195,17 +195,17 @@ class History:
         return replace(answers, platform=pod.platform) if is_read else answers
 
     def _not_yet(self, process: Process) -> NodeAnswers | None:
-        """What is heard of a node that takes its time (`controller.observe.node_poller`); None: it answers."""
+        """Return the result that `controller.observe.node_poller` gives for a slow node, or None if it responds."""
         name = process.pod
         asked = self.asked_at.setdefault(name, self.now)
         waited = (self.now - asked).total_seconds()
         if waited < min(process.answers_after, NODE_POLL_TIMEOUT):
-            return NodeAnswers(problem="it has been asked", awaited=name not in self.had_their_chance)
+            return NodeAnswers(problem="it has been asked", awaited=name not in self.timed_out_nodes)
         del self.asked_at[name]
         if process.answers_after < NODE_POLL_TIMEOUT:
-            self.had_their_chance.discard(name)
+            self.timed_out_nodes.discard(name)
             return None
-        self.had_their_chance.add(name)
+        self.timed_out_nodes.add(name)
         return NodeAnswers(
             problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
         )
@@ -227,14 +227,15 @@ class History:
         lost_update: bool = False,
         between: Callable[[], object] = lambda: None,
     ) -> Plan:
-        """One pass of the operator; it may die after some effects, or find that another has written the status.
+        """Run one reconcile.
 
-        `between` happens while it looks.
+        The operator crashes after `stop_after` effects. With `lost_update`, its status write has a conflict. `between`
+        runs during the observation.
         """
         observation = self.observe(between)
         plan = decide(observation)
-        assert_told(plan.status)
-        assert_refusals_are_told(observation, plan.status)
+        assert_status_is_actionable(plan.status)
+        assert_refusals_are_reported(observation, plan.status)
         self.asked += 1
         if not lost_update:
             if plan.status != self.status:
@@ -253,7 +254,7 @@ class History:
         return plan
 
     def _do(self, plan: Plan, observation: Observation, stop_after: int | None) -> list[fx.Effect]:
-        """Carry out a plan until the operator stops; what is left of it."""
+        """Apply a plan's effects until the operator crashes, and return the remaining effects."""
         self.refusals.keep(plan.effects)
         if stop_after is None and self.dies_after is not None:
             traces = [number for number, effect in enumerate(plan.effects) if self._leaves_trace(effect)]
@@ -264,17 +265,17 @@ class History:
             self._try(effect, observation)
         if stop_after is None:
             return []
-        self.refusals = RefusedEffects(self._seconds)  # another operator knows nothing of what this one was refused
+        self.refusals = RefusedEffects(self._seconds)  # A restarted operator has no record of earlier refusals.
         return list(plan.effects[stop_after:])
 
     def _leaves_trace(self, effect: fx.Effect) -> bool:
-        """Whether it matters if the operator dies before or after an effect: not where it changes nothing here."""
+        """Return whether an effect changes the model, so that crashes before and after it differ."""
         if isinstance(effect, fx.ApplyIdentity):
             return self.cluster.identity != _identity_of(self.status)
         return not isinstance(effect, fx.ApplyServices | _APPLIED)
 
     def _try(self, effect: fx.Effect, observation: Observation) -> None:
-        """Carry out an effect, unless it waits for its next try or the API server refuses it."""
+        """Apply an effect, unless it is in backoff or the API server refuses it."""
         if not self.refusals.is_due(effect, dependencies(effect, observation)):
             return
         if isinstance(effect, fx.CreateNode):
@@ -290,16 +291,16 @@ class History:
             self.refusals.done(effect)
 
     def do_late(self) -> None:
-        """What a stopped operator had under way takes effect after all, as far as Kubernetes lets it."""
+        """Apply the pending effects of a crashed operator, where Kubernetes accepts them."""
         late, self.late = self.late, []
         for effect, status in late:
             self.carry_out(effect, status)
         self.check()
 
     def carry_out(self, effect: fx.Effect, status: NetworkStatus) -> None:
-        if isinstance(effect, fx.ReleasePod | fx.DeletePod) and self.cluster.would_take_along(effect.pod):
+        if isinstance(effect, fx.ReleasePod | fx.DeletePod) and self.cluster.would_destroy_volume(effect.pod):
             if isinstance(effect, fx.ReleasePod) and status is not self.status:
-                return  # the claim is read once more before a pod is let go
+                return  # The executor rereads the PVC before it releases a pod.
             if isinstance(effect, fx.ReleasePod) or effect.pod in self.cluster.scanners:
                 raise Violation(f"{effect.pod} is let go, and the ledger that it holds goes along")
         match effect:
@@ -308,7 +309,7 @@ class History:
             case fx.RecreateClaim(volume, persistent_volume):
                 self.cluster.reclaim(volume, persistent_volume)
             case fx.ApplyIdentity(instead_of):
-                self._tell_clients(instead_of, status)
+                self._publish_identity(instead_of, status)
             case fx.AnnotateClaim(volume, uid, annotation):
                 self.must.nothing_older_is_written(self, volume, annotation, status)
                 self.cluster.annotate_claim(volume, uid, annotation)
@@ -379,12 +380,12 @@ class History:
             case _:
                 pass
 
-    def _tell_clients(self, instead_of: IdentityView | None, status: NetworkStatus) -> None:
+    def _publish_identity(self, instead_of: IdentityView | None, status: NetworkStatus) -> None:
         told = self.cluster.identity
         wanted = _identity_of(status)
-        # Server-side apply is at a version, and the status is looked at once more: what is late comes to nothing.
+        # A late request has no effect: the apply has a resource version, and the executor rereads the status.
         if status.service == self.status.service and (told in (None, instead_of, wanted) or status is self.status):
-            self.must.clients_are_told_nothing_older(told, wanted, status)
+            self.must.published_identity_is_never_older(told, wanted, status)
             self.cluster.identity = wanted
 
     def pass_time(self, seconds: float) -> None:
@@ -397,7 +398,7 @@ class History:
         self.check()
 
     def settle(self, passes: int = 80) -> None:
-        """Look until nothing changes any more."""
+        """Reconcile until the status and the cluster stop changing."""
         before = None
         for _ in range(passes):
             self.reconcile()
@@ -406,7 +407,7 @@ class History:
                 return
             before = after
 
-    # Who is there
+    # Node lookup
 
     def processes(self, *, running: bool = True) -> list[Pod]:
         return [p for p in self.cluster.pods.values() if p.process is not None and p.process.alive is running]
@@ -417,7 +418,7 @@ class History:
         return found
 
     def leader(self) -> Process | None:
-        """The primary of the service that the status says is the service."""
+        """Return the primary of the service that the status records."""
         return self.ccf.leader(self.status.service.public_key)
 
     def recovering_leader(self) -> Process | None:
@@ -428,7 +429,7 @@ class History:
     # Clients and members
 
     def write(self, *, to: list[str] | None = None) -> None:
-        """A client's transaction at whoever leads an open service; it notes what it sees committed."""
+        """Send a client transaction to the primary of an open service, and record the committed entries."""
         leader = self.leader()
         if leader is None or status_of(leader.log) != OPEN:
             leader = self.recovering_leader()
@@ -439,21 +440,21 @@ class History:
         self.record_committed(leader)
         self.check()
 
-    def append_in_vain(self, name: str, count: int) -> None:
-        """A primary that is cut off takes writes that can never commit, until it notices."""
+    def append_uncommitted(self, name: str, count: int) -> None:
+        """Append writes that can never commit, as a partitioned primary does until it steps down."""
         process = self.process(name)
         if process.leads and process.runs:
             for _ in range(count):
                 process.append(Entry(process.view, f"in vain {name} {len(process.log)}"))
 
     def record_committed(self, leader: Process) -> None:
-        """What clients of an open service see."""
+        """Record the entries that the clients of an open service see committed."""
         if status_of(leader.log[: leader.commit]) != OPEN or self.must.is_forgone(leader):
             return
         for seqno, entry in enumerate(leader.log[: leader.commit], 1):
             known = self.committed.setdefault(seqno, entry)
             self.committed_at.setdefault(entry, self.now)
-            if known != entry and not self.must.may_part(self):
+            if known != entry and not self.must.may_have_two_services(self):
                 raise Violation(f"{known.what} was committed at {seqno}; now {entry.what} is")
 
     def open(self) -> None:
@@ -464,16 +465,16 @@ class History:
             self.ccf.spread(leader)
 
     def accept(self) -> None:
-        """The members accept the recovered service that the status names, asked or not."""
+        """The members accept the recovered service in the status, even if the operator has not requested it."""
         leader = self.recovering_leader()
         if leader is not None and status_of(leader.log) == RECOVERING:
             self.ccf.change_status(leader, WAITING)
             self.ccf.spread(leader)
 
     def submit_shares(self, *, reading: int = 0, commit: bool = True) -> None:
-        """The members submit their shares; the ledger is read for so many ticks.
+        """The members submit their shares. Reading the private ledger takes `reading` ticks.
 
-        The opening may be caught before it commits (CCF facts §8.8).
+        If `commit` is False, the opening is not committed yet (CCF facts §8.8).
         """
         leader = self.recovering_leader()
         if leader is None or status_of(leader.log) != WAITING or leader.decrypted or leader.reading:
@@ -487,7 +488,7 @@ class History:
             self.ccf.spread(leader)
 
     def trust_and_remove(self) -> None:
-        """The members do what the status asks them to about nodes, in one proposal."""
+        """The members apply the node changes that the status requests, in one proposal."""
         leader = self.leader()
         if leader is None or status_of(leader.log) != OPEN or not self.asks(ActionKind.TRUST_OR_REMOVE_NODES):
             return
@@ -499,13 +500,13 @@ class History:
         # For a node without a known pod, an administrator is asked, and the target is the node's ID.
         removed = {*node_ids_to_remove(status), *self.status.required_action.targets}
         nodes = (leader.nodes() | trusted) - removed
-        if nodes != leader.nodes():  # to trust a node once more changes nothing
+        if nodes != leader.nodes():  # Trusting a node again changes nothing.
             self.ccf.change_nodes(leader, nodes)
 
-    # What people decide
+    # Administrator decisions
 
     def decide(self, action: Action, *, volume: str | None = None, token: str | None = None) -> None:
-        """A person decides about what the status shows now, or about what it once showed (`token`)."""
+        """Create a decision for the current token, or for the given `token`."""
         shown = self.shown_token()
         if (token := token or shown) is None:
             return
@@ -541,13 +542,13 @@ class History:
         return token
 
     def start_recovery(self) -> None:
-        """A person wants the service recovered, whatever becomes of its nodes."""
+        """Create a Start decision, which recovers the service even if its nodes must be stopped."""
         if self.status.recovery_token is not None:
             self.given_up.add(self.status.service.public_key)
             self.decide(Action.START, token=self.status.recovery_token)
 
     def decide_as_told(self) -> None:
-        """A person approves what is asked, and resumes what was stopped; what an old status asks counts for nothing."""
+        """Make the decision that the status requests. Ignore the attempt and the pause of an outdated status."""
         attempt = self.status.attempt if self.status.outdated is None else None
         if attempt is not None and attempt.reason == Reason.TWO_SERVICES:
             self.decide(self.of_two)
@@ -581,7 +582,7 @@ class History:
             self.reconcile()
             if self.gone:
                 break
-            if any(map(self.cluster.would_take_along, self.cluster.scanners)):
+            if any(map(self.cluster.would_destroy_volume, self.cluster.scanners)):
                 self.keep_as_told()
                 self.pass_time(1)
         else:
@@ -592,28 +593,27 @@ class History:
         self.must.forget_status()
         self.decided.clear()
 
-    # Fate
+    # Faults
 
     def lose_status(self) -> None:
-        """Somebody wipes the status; where no volume and no node is left either, only clients may know of a past."""
+        """Erase the status. If no volume or node remains either, only clients can know of the earlier service."""
         self.statuses.clear()
         self._replace_status(NetworkStatus())
         if not (self.cluster.pods or self.cluster.config_maps):
             self._record_last_claim()
 
     def put_back(self, age: int) -> None:
-        """Somebody puts an older status back: that of so many writes before."""
+        """Restore the status from `age` writes ago."""
         if self.statuses and not self.deleting:
             self.put_back_this(self.statuses[max(0, len(self.statuses) - 1 - age)])
 
     def put_back_this(self, status: NetworkStatus) -> None:
-        """Somebody puts this status back."""
+        """Restore the given status."""
         self.cluster.forgetful = True
         self._replace_status(status)
         self._record_last_claim()
 
     def edit_status(self, **fields: object) -> None:
-        """Somebody edits the status."""
         self.cluster.forgetful = True
         self._replace_status(self.status.model_copy(update=fields, deep=True))
         self._record_last_claim()
@@ -630,7 +630,7 @@ class History:
         self.cluster.delete_pod(name, self.cluster.pods[name].uid)
 
     def evict(self, name: str) -> bool:
-        """Somebody who drains a machine asks for the end of a pod; whether the disruption budgets let it go."""
+        """Request a pod's eviction, as a drain does. Return whether the PodDisruptionBudgets allow it."""
         pod = self.cluster.pods[name]
         in_recovery = (labels.Role.CANDIDATE.value, labels.Role.WINNER.value)
         if pod.labels.get(labels.ROLE) in in_recovery:
@@ -648,29 +648,29 @@ class History:
         return True
 
     def lose_claim(self, name: str) -> None:
-        """A person deletes a claim that no running pod uses; after the last one only the status tells of a past."""
+        """Delete a PVC unless a running pod uses it. After the last PVC, only the status records the service."""
         if not any(p.volume == name and p.process and p.process.alive for p in self.cluster.pods.values()):
             self.lost_claims.add((name, self.cluster.claims.pop(name).uid))
             self._record_last_claim()
 
     def lose_identity(self) -> None:
-        """Somebody deletes what clients are told."""
+        """Delete the service identity ConfigMap."""
         self.cluster.identity = None
         self._record_last_claim()
 
     def _record_last_claim(self) -> None:
-        """With the last claim goes what tells of a past, where status and identity are gone too."""
+        """Forget the earlier service if its PVCs, status and identity ConfigMap are all gone."""
         if not self.cluster.claims and self.status.service.public_key is None and self.cluster.identity is None:
             self._give_up_all()
 
     def delete_claims(self, *names: str, retained: bool) -> None:
-        """A person deletes claims, in use or not."""
+        """Delete PVCs, even if they are in use."""
         for name in names:
             self.cluster.begin_to_delete_claim(name, retained=retained)
             self.lost_claims.add((name, self.cluster.claims[name].uid))
 
     def keep_as_told(self) -> None:
-        """A person keeps the volumes that the status says to keep, and gives claims theirs again."""
+        """Run the commands in the status that retain PersistentVolumes and rebind them to their PVCs."""
         for text in re.findall(r"kubectl patch pv ([^-]\S*(?: [^-\s]\S*)*) (-p|--type json)", self.status.next_step):
             for volume in text[0].split():
                 if text[1] == "-p":
@@ -679,7 +679,7 @@ class History:
                     self.cluster.rebind(volume)
 
     def heal(self) -> None:
-        """Everything that can come back comes back."""
+        """Repair every temporary fault."""
         self.cut_off_since = None
         self.refused = frozenset()
         if self.spec.image not in IMAGES:
@@ -690,7 +690,7 @@ class History:
             self.cluster.power_on(machine.name)
             self.cluster.take_back(machine.name)
         self.cluster.sticks.clear()
-        self.cluster.too_little_for = None
+        self.cluster.oom_container = None
         self.free_stuck()
         for pod in self.cluster.pods.values():
             pod.impostor, pod.sync_hangs_since = False, None
@@ -704,33 +704,33 @@ class History:
             self.cluster.drain(volume)
 
     def correct_image(self, image: str = IMAGE) -> None:
-        """Somebody gives the spec another image, which makes another pod of what has not started."""
+        """Set the spec's image, which causes pods that have not started to be recreated."""
         if self.spec.image != image:
             self.spec = self.spec.model_copy(update={"image": image})
             self.generation += 1
 
     def roll_out(self, **fields: object) -> None:
-        """Somebody changes these fields of how nodes are replaced."""
+        """Set these fields of `spec.rollout`."""
         rollout = self.spec.rollout.model_copy(update=fields)
         if rollout != self.spec.rollout:
             self.spec = self.spec.model_copy(update={"rollout": rollout})
             self.generation += 1
 
     def resume_rollout_as_told(self) -> None:
-        """A person has found the cause for which new nodes failed, and has them tried again."""
+        """Resume the rollout if the status advises it, as an administrator does after finding the cause."""
         if "kubectl ccf rollout resume" in self.status.next_step:
             self.roll_out(resumed_at=self.now.isoformat())
 
     def free_stuck(self) -> None:
-        """What kept pods from becoming is mended; of one that has lost its sandbox nothing is ever started again."""
+        """Unblock the stuck pods. A pod that lost its sandbox never starts again."""
         for pod in self.cluster.pods.values():
-            if pod.stuck is not PodState.STAGED and not pod.never_was and pod.image in PULLED:
+            if pod.stuck is not PodState.STAGED and not pod.never_started and pod.image in PULLED:
                 pod.stuck = None
 
     def see_to_the_end(self, rounds: int = 24, *, decides: bool = False) -> None:
-        """Everything heals, and members do what they are asked, until the network runs whole or waits for a person.
+        """Repair all faults and follow the status until the network is healthy or waits for a decision.
 
-        `decides`: the person decides what is asked.
+        With `decides`, the administrator also makes the requested decisions.
         """
         self.heal()
         for _ in range(rounds):
@@ -743,7 +743,7 @@ class History:
             self.resume_rollout_as_told()
             self.delete_as_told()
             self.keep_as_told()
-            self.say_what_has_ended()
+            self.confirm_terminations()
             if decides:
                 self.decide_as_told()
             if self.is_whole():
@@ -751,19 +751,19 @@ class History:
         self.settle()
 
     def delete_as_told(self) -> None:
-        """A person deletes the pods that the status says to delete, and lets go of those that run no more."""
+        """Delete the pods that the status names, and remove finalizers as it advises from pods that have exited."""
         for name in " ".join(re.findall(r" delete pod (.+)", self.status.next_step)).split():
             if name in self.cluster.pods:
                 self.delete_by_hand(name)
         for name in re.findall(r"patch pod (\S+) --type json", self.status.next_step):
-            pod = self.cluster.pods.get(name)  # it may have gone at the word before
+            pod = self.cluster.pods.get(name)  # The previous command may have removed it.
             if pod is not None and (pod.process is None or not pod.process.alive):
                 self.cluster.release_pod(name, pod.uid)
 
-    def say_what_has_ended(self) -> None:
-        """A person says, as they are told to, that nodes run no more whose pods went before their ends were seen.
+    def confirm_terminations(self) -> None:
+        """Taint hosts as the status advises, to confirm terminations that the operator did not see.
 
-        Their machines are well, so the word is taken back once it was heard.
+        The hosts are healthy, so each taint is removed after the operator has observed it.
         """
         if "node.kubernetes.io/out-of-service" not in self.status.next_step:
             return
@@ -777,7 +777,7 @@ class History:
                 self.cluster.take_back(machine)
 
     def _may_be_reported(self, name: str) -> bool:
-        """Whether the end of a node may yet be seen: its pod is there, and its kubelet has not given it up for good."""
+        """Return whether a termination can still be reported: the pod exists, and its kubelet still tracks it."""
         pod = self.cluster.pods.get(name) or self.cluster.pods.get(names.staging_pod(name))
         return pod is not None and not (pod.rejected is not None and pod.deleting and pod.seen.terminated is None)
 
@@ -787,15 +787,15 @@ class History:
         return told and self.leader() is not None and self.is_rolled_out()
 
     def is_rolled_out(self) -> bool:
-        """Whether no node is left that is to be replaced."""
+        """Return whether no node remains to be replaced."""
         rollout = self.status.rollout
         return rollout is None or rollout.phase is RolloutPhase.COMPLETE
 
-    def must_be_asked(self) -> bool:
-        """Whether it waits for a person's word although no volume has lost anything, and rightly.
+    def needs_approval(self) -> bool:
+        """Return whether the recovery correctly waits for approval although no volume lost data.
 
-        Either all of a recovering network died while nobody looked, and too few of its ledgers can tell whether it
-        opened; or members had trusted joiners of which the operator had heard nothing when the recovery began.
+        There are two cases. All nodes of a recovering network terminated unobserved, and too few ledgers show whether
+        it opened. Or the members trusted joiners that the operator had not observed when the recovery began.
         """
         attempt = self.status.attempt
         if attempt is None:
@@ -807,14 +807,14 @@ class History:
         unheard = any(process is not None and process.log for process in others)
         return unheard and attempt.reason == Reason.APPROVAL_REQUIRED
 
-    # What must hold
+    # Invariants
 
     def check(self) -> None:
-        """At every moment."""
+        """Check the invariants that must hold at every moment."""
         self.must.check(self)
 
     def check_nothing_is_lost(self) -> None:
-        """All that clients saw committed is in the service that runs now."""
+        """Check that the current service has every entry that clients saw committed."""
         leader = self.leader()
         assert leader is not None
         log = leader.log
@@ -823,7 +823,7 @@ class History:
                 raise Violation(f"{entry.what} at {seqno} was seen committed and is not there any more")
 
     def check_is_settled(self) -> None:
-        """A network at rest is left alone: the same status at each pass, and nothing destroyed or created."""
+        """Check that reconciles of an idle network keep its status, and create and delete nothing."""
         self.settle()
         before = self.status
         for _ in range(3):
@@ -839,9 +839,9 @@ class History:
             self._check_nothing_is_left_over()
 
     def _check_nothing_is_left_over(self) -> None:
-        """A network that runs whole has the records, pods and ConfigMaps of its nodes and no others.
+        """Check that a healthy network has only the records, pods and ConfigMaps of its current nodes.
 
-        But what went before its end was seen is on record for ever, for nobody knows that it has ended.
+        If a pod disappeared before its termination was seen, its record stays permanently, because there is no proof.
         """
         unseen = {r.name for r in self.status.nodes if r.ended is None and not self._may_be_reported(r.name)}
         nodes = {record.name for record in self.status.nodes} - unseen
@@ -866,7 +866,7 @@ def _without_confirmation(status: NetworkStatus) -> dict[str, object]:
 
 
 def _as_persisted(status: NetworkStatus) -> NetworkStatus:
-    """The status as the API server gives it back."""
+    """Return the status after a round trip through the API server."""
     return NetworkStatus.model_validate(json.loads(status.model_dump_json(by_alias=True)))
 
 

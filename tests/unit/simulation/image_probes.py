@@ -1,4 +1,4 @@
-"""Pods that ask images for their versions, and what images answer."""
+"""A model of the probe pods that read the CCF version of an image."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ccf_operator.model import labels
 
 @dataclass
 class Probe:
-    """One such pod."""
+    """One probe pod."""
 
     uid: str
     image: str
@@ -22,10 +22,10 @@ class Probe:
 
 @dataclass
 class ImageProbes:
-    """Those of a cluster."""
+    """The probe pods of a cluster."""
 
     answers: dict[str, str] = field(default_factory=lambda: {"ccf:7": "CCF host: ccf-7.0.0-dev5\n"})
-    """By image that can be pulled, what it prints."""
+    """The output of each image that can be pulled."""
     pods: dict[str, Probe] = field(default_factory=dict)
     made: int = 0
 

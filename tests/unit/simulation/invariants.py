@@ -1,7 +1,7 @@
-"""What must hold of a network at every moment of its history: the rules by their numbers in the names.
+"""The invariants of a network's history. The name of each check has the number of its recovery rule.
 
-Some rules are held by the models themselves: `kubernetes_model` refuses a candidate on a volume that somebody writes to
-(rule 3) and a generation that is given twice (rules 4 and 11).
+The models enforce some rules themselves. `kubernetes_model` rejects a candidate on a volume with an active writer (rule
+3), and a generation that is assigned twice (rules 4 and 11).
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ _SEEN_BY_THE_KUBELET = frozenset({TerminationEvidence.CONTAINER_TERMINATED, Term
 
 
 class Invariants:
-    """Checks of one history; they remember what they need of its past."""
+    """The checks of one history, with the earlier state that they need."""
 
     def __init__(self) -> None:
         self._winners: dict[int, Winner] = {}
@@ -57,19 +57,19 @@ class Invariants:
         self._opened: dict[str, int] = {}
         """How many recoveries led to each service that was ever open."""
         self._committed: dict[str | None, set[TxID]] = {}
-        """What each service committed while it was open, by its key."""
+        """The TxIDs that each service committed while it was open, by its key."""
         self._seen_commit: dict[str, int] = {}
         self._nodes: dict[str, NodeRecord] = {}
         self._ancestors: dict[tuple[str, int], list[list[Entry]]] = {}
         self._claims: set[tuple[str, str]] = set()
         self._said_gone: set[str] = set()
-        """Nodes of which somebody says that they run no more, and which the operator has not heard since."""
+        """Nodes that were declared lost and have not responded to the operator since."""
         self._heard_on: dict[str, str] = {}
-        """As which Kubernetes Node the machine was known on which a node was last heard."""
+        """For each node, the UID that its Kubernetes Node had when the node last responded."""
         self._given_up: set[str] = set()
-        """Keys of services that a person has given up where there were two."""
+        """Keys of the services that an administrator abandoned when there were two."""
         self._forgone: set[str] = set()
-        """Keys of services that a person has had recovered although something might be missing then."""
+        """Keys of the services whose recovery was approved despite possible data loss."""
 
         self._standing = StandingTerms()
 
@@ -77,31 +77,31 @@ class Invariants:
         """The keys of the services that members were ever asked to act on."""
         self._stopped_while_staging: set[str] = set()
         self._caught_up: set[str] = set()
-        """CCF ids of nodes that once had all that their service had committed."""
+        """IDs of the CCF nodes that have caught up with their service's commits at least once."""
         self._changes: set[str] = set()
-        """Changes of the nodes of services that have been looked at."""
+        """The reconfigurations that were already checked."""
         self._ended_by_operator: set[str] = set()
-        """CCF ids of nodes that the operator has ended while they ran."""
+        """IDs of the running CCF nodes that the operator stopped."""
 
     def forget_status(self, instead: NetworkStatus | None = None) -> None:
-        """The status is gone, with the attempt that was in it; `instead`: another takes its place."""
+        """Forget the status and its attempt. `instead` is the status that replaces it."""
         self._winners.clear()
         self._stopped_while_staging.clear()
         self._nodes = {record.name: record for record in instead.nodes} if instead is not None else {}
         self._attempt = None
         if instead is not None and instead.attempt is not None and instead.attempt.winner is not None:
-            self._winners[instead.attempt.number] = instead.attempt.winner  # it was chosen when that was written
+            self._winners[instead.attempt.number] = instead.attempt.winner  # That status had already chosen it.
 
     def start_over(self) -> None:
-        """All that there was is lost, and given up: the next service is the first."""
+        """Treat all earlier services as lost and abandoned, so that the next service counts as the first."""
         self._opened = dict.fromkeys(self._opened, -1)
 
     def record_committed(self, service: str, tx_id: TxID) -> None:
-        """What a service has committed that was never seen here."""
+        """Record a commit that these checks did not observe."""
         self._committed.setdefault(service, set()).add(tx_id)
 
     def check(self, history: History) -> None:
-        """At any moment."""
+        """Check the invariants that must hold at every moment."""
         self._record_what_was_opened(history)
         self._record_what_was_committed(history)
         self._standing.record(history)
@@ -109,30 +109,30 @@ class Invariants:
         self.rule_8_the_winner_has_all_that_was_committed(history)
         self.rule_9_the_mark_was_committed_by_the_open_service(history)
         self.rule_10_one_service_is_offered_and_opened(history)
-        self.rule_16_no_claim_goes_by_the_operator(history)
-        self.rule_22_those_who_stay_are_a_quorum(history)
+        self.rule_16_operator_deletes_no_pvc(history)
+        self.rule_22_remaining_nodes_form_a_quorum(history)
         self.rule_22_the_operator_takes_no_majority_away(history)
         self.rule_30_a_node_that_was_stopped_while_staging_never_runs(history)
         self.rule_31_members_reach_one_service(history)
 
     def check_written(self, history: History) -> None:
-        """Whenever the operator has written the status, before it does anything."""
+        """Check the invariants that must hold after a status write, before its effects run."""
         self.blocked_names_its_cause_and_its_command(history)
-        self._record_what_was_said(history)
+        self._record_nodes_declared_lost(history)
         self._record_what_was_opened(history)
         self._record_what_was_committed(history)
         self.rule_1_attempts_follow_one_another(history)
         self._record_what_was_given_up(history)
-        self.rule_2_who_is_said_to_have_ended_has(history)
+        self.rule_2_recorded_terminations_are_true(history)
         self.rule_5_all_candidates_start_at_once(history)
-        self.rule_6_results_are_what_they_seem(history)
+        self.rule_6_candidate_results_match_their_ledgers(history)
         self.rule_7_the_greatest_is_chosen_view_first(history)
-        self.rule_10_two_open_services_are_told(history)
+        self.rule_10_two_open_services_are_reported(history)
         self.rule_11_joiners_count_when_they_have_caught_up_and_come_before_the_shares(history)
-        self.rule_12_open_is_what_has_opened(history)
+        self.rule_12_service_recorded_as_open_has_opened(history)
         self.rules_13_15_a_living_network_is_waited_for(history)
         self.rules_14_17_lineages_are_of_open_services_and_whole(history)
-        self.rule_18_a_node_is_who_it_was(history)
+        self.rule_18_node_id_never_changes(history)
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
         self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
         self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
@@ -145,8 +145,8 @@ class Invariants:
     def rule_8_durability_is_claimed_only_if_it_is_in_effect(self, history: History) -> None:
         check_durable_condition(history)
 
-    def rule_22_those_who_stay_are_a_quorum(self, history: History) -> None:
-        """Of each change of an open service's nodes by which one that lives makes way for another."""
+    def rule_22_remaining_nodes_form_a_quorum(self, history: History) -> None:
+        """Check each reconfiguration of an open service that replaces a running node."""
         leader, rollout = history.leader(), history.status.rollout
         if leader is None:
             return
@@ -164,8 +164,10 @@ class Invariants:
         self._caught_up |= {p.node_id for p in history.ccf.group(leader) if len(p.log) >= leader.commit}
 
     def record_end_by_operator(self, history: History, name: str, uid: str, status: NetworkStatus) -> None:
-        """The operator has a pod deleted, as it decided with this status, however late that takes effect; of an attempt
-        other rules say whose end it may bring about."""
+        """Record that the operator deleted a running pod based on `status`, even if the request was delayed.
+
+        Other rules cover the deletions during an attempt.
+        """
         if status.attempt is not None:
             return
         pod = history.cluster.pods.get(name)
@@ -173,8 +175,10 @@ class Invariants:
             self._ended_by_operator.add(pod.process.node_id)
 
     def rule_22_the_operator_takes_no_majority_away(self, history: History) -> None:
-        """A majority of every configuration of the open service lives, and of the committed one it serves: it has the
-        ledger up to there. Unless others have ended too many."""
+        """A majority of each configuration of the open service is alive, unless other causes stopped too many nodes.
+
+        For the committed configuration, that majority must also have the ledger up to the configuration.
+        """
         status = history.status
         newest = _newest(history, status.service.public_key)
         if newest is None or status.attempt is not None or status.start is not None or history.deleting:
@@ -198,25 +202,25 @@ class Invariants:
         if now is not None and now.number < before.number:
             raise Violation(f"attempt {now.number} follows attempt {before.number}")
 
-    def rule_2_who_is_said_to_have_ended_has(self, history: History) -> None:
+    def rule_2_recorded_terminations_are_true(self, history: History) -> None:
         if history.status.outdated is not None:
-            return  # what it says is left as it is, and nothing is decided from it
-        taken = _by_word(history.status) & history.ccf.processes.keys()
+            return  # The operator neither changes an outdated status nor acts on it.
+        taken = _declared_lost(history.status) & history.ccf.processes.keys()
         if heard := taken - self._said_gone - _ended(history):
             raise Violation(f"{heard} are taken for gone, and were heard since somebody said so, or nobody has")
         for record in history.status.nodes:
             if record.ended is None or record.ended.evidence not in _SEEN_BY_THE_KUBELET:
                 continue
             if may_have_run_unseen(record.ended):
-                continue  # it counts as one that may live
+                continue  # The node counts as possibly running.
             process = history.ccf.processes.get(record.name)
             if process is not None and process.alive and record.ended.reason != "NeverCreated":
                 raise Violation(f"{record.name} is said to have ended, and runs")
 
     def rule_2_nothing_needed_is_ended(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
-        """Nobody ends a node that a service with clients could still need, but by a person's word about that one.
+        """A node that an open service may still need is stopped only after a decision about that service.
 
-        `known` is the status on which it was decided.
+        `known` is the status on which the operator based the deletion.
         """
         pod = history.cluster.pods.get(name)
         process = pod.process if pod is not None and pod.uid == uid else None
@@ -229,7 +233,7 @@ class Invariants:
         record = history.status.node(name)
         if key in history.given_up and record is not None and record.stop is StopReason.RECOVERY_STARTED:
             return
-        if process.node_id in _needed(history, key) and _could_go_on(history, key, _by_word(known)):
+        if process.node_id in _needed(history, key) and _could_form_quorum(history, key, _declared_lost(known)):
             raise Violation(f"{name} is ended although its service could go on")
 
     def rule_2_nothing_is_released_that_runs(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
@@ -238,14 +242,14 @@ class Invariants:
             return
         record = known.node(name)
         if record is not None and record.ended is not None and may_have_run_unseen(record.ended):
-            return  # its kubelet ends what it may have started, and it counts as one that may live
-        if pod.process is not None and pod.process.alive and name not in _by_word(known):
+            return  # The kubelet stops anything that it started, and the node counts as possibly running.
+        if pod.process is not None and pod.process.alive and name not in _declared_lost(known):
             raise Violation(f"{name} is released while it runs")
 
-    def _record_what_was_said(self, history: History) -> None:
-        """Somebody's word that a machine is gone is good until what runs there is heard.
+    def _record_nodes_declared_lost(self, history: History) -> None:
+        """Record the nodes on hosts that were declared lost.
 
-        Then it was wrong, and to be silent once more is no proof of anything.
+        A response from a node disproves the declaration. If the node becomes unresponsive again, that proves nothing.
         """
         for pod in history.cluster.pods_and_orphans():
             machine = history.cluster.machines.get(pod.machine or "")
@@ -258,17 +262,17 @@ class Invariants:
                 self._said_gone.add(pod.name)
 
     def is_forgone(self, leader: Process) -> bool:
-        """Whether nobody hears of a node of a service that was recovered with a loss that a person has approved."""
+        """Return whether the node was declared lost and its service was recovered with approved data loss."""
         return leader.pod in self._said_gone and service_of(leader.log) in self._forgone
 
-    def may_part(self, history: History) -> bool:
-        """Whether there may be two services: one that came back after a person had approved to recover without it."""
+    def may_have_two_services(self, history: History) -> bool:
+        """Return whether two services may exist, because the old one can return after an approved recovery."""
         attempt, status = history.status.attempt, history.status
         chosen = attempt is not None and attempt.winner is not None and attempt.base_service in self._forgone
         return chosen or bool(status.prior_networks and self._forgone)
 
     def _record_what_was_given_up(self, history: History) -> None:
-        """With one of two services a person gives up what it alone has committed, having been told so."""
+        """Record which of two services an administrator abandoned. The loss of its commits must have been reported."""
         before, now = self._attempt, history.status.attempt
         if before is None or (now is not None and now.number == before.number):
             if now is not None and _has_given_up_the_old(now):
@@ -306,10 +310,10 @@ class Invariants:
         if outdated is not None and not (outdated.evidence and history.status.next_step):
             raise Violation("the status is out of date, and it is not said why, or what to do")
 
-    # What is written besides the status
+    # Writes other than the status
 
     def nothing_older_is_written(self, history: History, volume: str, annotation: str, status: NetworkStatus) -> None:
-        """No older fact takes the place of a newer one, but by a person's decision."""
+        """An older volume annotation replaces a newer one only after an administrator's decision."""
         claim = history.cluster.claims.get(volume)
         before = read_annotation(claim.annotations.get(VOLUME_ANNOTATION)) if claim is not None else None
         after = read_annotation(annotation)
@@ -318,7 +322,7 @@ class Invariants:
         if after.recovery_count < before.recovery_count:
             raise Violation(f"what is said of {volume} is older than what was said of it")
 
-    def clients_are_told_nothing_older(
+    def published_identity_is_never_older(
         self, before: IdentityView | None, after: IdentityView, status: NetworkStatus
     ) -> None:
         if before is not None and after.recovery_count < before.recovery_count and status.adopted is None:
@@ -327,7 +331,7 @@ class Invariants:
     # Candidates
 
     def rule_4_ancestors_stay_as_they_are(self, history: History) -> None:
-        """What a candidate reads is the same as long as it runs."""
+        """The generations that a candidate reads do not change while it runs."""
         if history.cluster.has_shared_storage:
             return  # A node that was wrongly declared lost can still write to its volume.
         for name, claim in history.cluster.claims.items():
@@ -341,7 +345,7 @@ class Invariants:
                     raise Violation(f"the ledger that {node} reads on {name} has been changed")
 
     def rule_5_all_candidates_start_at_once(self, history: History) -> None:
-        """Only a volume that is not fenced yet is waited for, its VolumeSnapshot, and an image that nobody has run."""
+        """A candidate waits only for its volume to be fenced, for its VolumeSnapshot, or for an unknown image."""
         status, attempt = history.status, history.status.attempt
         if attempt is None or attempt.winner is not None or status.outdated is not None or _is_image_new(history):
             return
@@ -356,7 +360,7 @@ class Invariants:
             if not used and not foreign and candidate.volume in history.cluster.claims:
                 raise Violation(f"{candidate.volume} is fenced and has no candidate")
 
-    def rule_6_results_are_what_they_seem(self, history: History) -> None:
+    def rule_6_candidate_results_match_their_ledgers(self, history: History) -> None:
         attempt = history.status.attempt
         for candidate in attempt.candidates if attempt is not None else ():
             process = history.ccf.processes.get(candidate.node or "")
@@ -393,7 +397,7 @@ class Invariants:
         return {winner.node for winner in self._winners.values()}
 
     def rule_8_the_winner_has_all_that_was_committed(self, history: History) -> None:
-        """It is written once, and holds all that clients saw committed, but for what a person has approved to miss."""
+        """The winner is recorded once. It has every entry that clients saw committed, unless a loss was approved."""
         attempt = history.status.attempt
         if attempt is None:
             return
@@ -430,7 +434,7 @@ class Invariants:
             raise Violation(f"the service never committed its high-water mark {mark.tx_id}")
 
     def rule_10_one_service_is_offered_and_opened(self, history: History) -> None:
-        """While members are asked no candidate runs but the winner, and those that somebody says are gone (rule 2)."""
+        """While the operator awaits the members, only the winner runs, except for nodes declared lost (rule 2)."""
         attempt = history.status.attempt
         if attempt is None or attempt.winner is None or attempt.phase is not AttemptPhase.AWAITING_MEMBERS:
             return
@@ -439,8 +443,8 @@ class Invariants:
             if of_it and pod.name != attempt.winner.node and pod.name not in self._said_gone:
                 raise Violation(f"members are asked while {pod.name} runs beside the winner")
 
-    def rule_10_two_open_services_are_told(self, history: History) -> None:
-        """Where clients may use either of two, the status says so and what to do; or a person has given up one."""
+    def rule_10_two_open_services_are_reported(self, history: History) -> None:
+        """If two services are open, the status reports that with a next step, unless one of them was abandoned."""
         attempt = history.status.attempt
         if attempt is None or attempt.winner is None or _has_given_up_the_old(attempt):
             return
@@ -450,14 +454,16 @@ class Invariants:
                 raise Violation(f"two services are open, and the status says {history.status.reason}")
 
     def _record_what_was_opened(self, history: History) -> None:
-        """Of the services recovered from one, no two are ever opened, as long as anything is left of the first."""
+        """Record the opened services. A second successor of a service never opens while any of the first remains."""
         for process in history.ccf.processes.values():
             committed = process.log[: process.commit]
             key = service_of(committed)
             if key is None or status_of(committed) != OPEN or key in self._opened:
                 continue
             rivals = {other for other, count in self._opened.items() if count == recoveries_in(committed)}
-            if any(is_left(history, it) and not _was_told_of(history, it) for it in rivals - self._given_up):
+            if any(
+                is_left(history, it) and not _approved_despite_opening(history, it) for it in rivals - self._given_up
+            ):
                 raise Violation(f"{key[:8]} is the second service that was opened after so many recoveries")
             self._opened[key] = recoveries_in(committed)
 
@@ -476,18 +482,18 @@ class Invariants:
                 if any(p.reading and p.alive and service_of(p.log) == key for p in history.ccf.processes.values()):
                     raise Violation(f"{record.name} is to join while the private ledger is being read")
 
-    def rule_12_open_is_what_has_opened(self, history: History) -> None:
+    def rule_12_service_recorded_as_open_has_opened(self, history: History) -> None:
         service = history.status.service
         if service.opened_at is not None and not self._may_have_opened(history, service.public_key):
             raise Violation(f"{service.public_key} counts as open, and never was")
 
     def _may_have_opened(self, history: History, key: str | None) -> bool:
-        """It has, or a ledger says so, which may be the one that decides."""
+        """Return whether the service opened, or whether a ledger that could be chosen records its opening."""
         logs = (process.log for process in history.ccf.processes.values())
         return key in self._opened or any(service_of(log) == key and has_opened(log) for log in logs)
 
     def rules_13_15_a_living_network_is_waited_for(self, history: History) -> None:
-        """A recovered network is given up only if its quorum is gone, or where CCF cannot open it any more."""
+        """A recovered network is abandoned only if it lost its quorum or CCF can no longer open it."""
         before, now = self._attempt, history.status.attempt
         if before is None or before.winner is None or (now is not None and now.number == before.number):
             return
@@ -496,14 +502,14 @@ class Invariants:
             return
         key = before.winner.public_key
         if history.status.service.public_key == key:
-            return  # the status was out of date: it is open by now, and the status is rebuilt from it
-        mine = _fellows(history, key, self._said_gone)
+            return  # The status was outdated. The service has opened, and the status is rebuilt from it.
+        mine = _live_processes(history, key, self._said_gone)
         dead_end = any(p.decrypted for p in mine) and any(status_of(p.log) == WAITING for p in mine)
-        if mine and _could_go_on(history, key, self._said_gone) and not dead_end:
+        if mine and _could_form_quorum(history, key, self._said_gone) and not dead_end:
             raise Violation(f"attempt {before.number} is given up ({ended.message}), but its network lives")
 
     def rules_14_17_lineages_are_of_open_services_and_whole(self, history: History) -> None:
-        """What an attempt made that was not opened is no part of a lineage; each can be recovered by itself."""
+        """Each lineage is recoverable on its own, and has no generation from an attempt that never opened."""
         for volume in history.status.volumes:
             claim = history.cluster.claims.get(volume.name)
             if claim is None or claim.uid != volume.uid or not volume.lineage or claim.foreign:
@@ -519,13 +525,13 @@ class Invariants:
 
     # Volumes and trust
 
-    def rule_16_no_claim_goes_by_the_operator(self, history: History) -> None:
+    def rule_16_operator_deletes_no_pvc(self, history: History) -> None:
         there = {(name, claim.uid) for name, claim in history.cluster.claims.items()}
         if gone := self._claims - there - history.lost_claims:
             raise Violation(f"claims are gone: {gone}")
         self._claims |= there
 
-    def rule_18_a_node_is_who_it_was(self, history: History) -> None:
+    def rule_18_node_id_never_changes(self, history: History) -> None:
         for record in history.status.nodes:
             if record.node_id not in (None, digest(record.name)):
                 raise Violation(f"{record.name} is taken for another node")
@@ -563,19 +569,19 @@ class Invariants:
 
 
 def rules_checked() -> set[int]:
-    """The numbers of the rules that the checks are about."""
+    """Return the numbers of the rules that have a check."""
     named = (name for name in vars(Invariants) if name.startswith("rule"))
     return {int(number) for name in named for number in re.findall(r"_(\d+)(?=_)", name)}
 
 
 def _has_given_up_the_old(attempt: Attempt) -> bool:
-    """Whether a person has approved the recovered service after it was chosen, instead of the one before it."""
+    """Return whether an administrator preferred the recovered service to the old one after the winner was chosen."""
     approval, winner = attempt.approval, attempt.winner
     return approval is not None and winner is not None and approval.at > winner.chosen_at
 
 
 def _serves(history: History, key: str) -> bool:
-    """Whether a service is open on a quorum, all of which the operator hears."""
+    """Return whether a service is open and the operator reaches a quorum of its nodes."""
     leader = history.ccf.leader(key)
     if leader is None or status_of(leader.log[: leader.commit]) != OPEN:
         return False
@@ -588,23 +594,23 @@ def _serves(history: History, key: str) -> bool:
 
 
 def is_left(history: History, key: str) -> bool:
-    """Whether a node of a service runs, or a volume holds what one has written."""
+    """Return whether a service still has a running node, or a volume with a ledger that one of its nodes wrote."""
     claims = (*history.cluster.claims.values(), *history.cluster.released.values())
     kept = {id(generation) for claim in claims for generation in claim.generations.values()}
     written = (p for p in history.ccf.processes.values() if service_of(p.log) == key)
     return any(process.alive or id(process.disk) in kept for process in written)
 
 
-def _was_told_of(history: History, key: str) -> bool:
-    """Whether a person has approved to recover in the knowledge that this service had been opened."""
+def _approved_despite_opening(history: History, key: str) -> bool:
+    """Return whether an administrator approved a recovery after being warned that this service had opened."""
     status = history.status
     approvals = [status.attempt.approval if status.attempt is not None else None]
     approvals += [past.approval for past in status.history]
     return any(key[:8] in text for given in approvals if given is not None for text in given.possible_loss)
 
 
-def _by_word(status: NetworkStatus) -> Set[str]:
-    """Nodes that are on record as ended because somebody has said so."""
+def _declared_lost(status: NetworkStatus) -> Set[str]:
+    """Return the nodes that are recorded as terminated because their hosts were declared lost."""
     return {
         record.name for record in status.nodes if record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE
     }
@@ -614,13 +620,13 @@ def _ended(history: History) -> Set[str]:
     return {pod for pod, process in history.ccf.processes.items() if not process.alive}
 
 
-def _fellows(history: History, key: str | None, said_gone: Set[str] = frozenset()) -> list[Process]:
+def _live_processes(history: History, key: str | None, said_gone: Set[str] = frozenset()) -> list[Process]:
     found = history.ccf.processes.values()
     return [p for p in found if p.alive and p.pod not in said_gone and service_of(p.log) == key]
 
 
 def _newest(history: History, key: str | None) -> Process | None:
-    return max(_fellows(history, key), key=lambda p: end_of(p.log), default=None)
+    return max(_live_processes(history, key), key=lambda p: end_of(p.log), default=None)
 
 
 def _needed(history: History, key: str | None) -> frozenset[str]:
@@ -628,15 +634,15 @@ def _needed(history: History, key: str | None) -> frozenset[str]:
     return frozenset[str]().union(*(nodes for _, nodes in newest.active())) if newest is not None else frozenset()
 
 
-def _could_go_on(history: History, key: str | None, said_gone: Set[str]) -> bool:
-    """Whether those that run could form a majority of every configuration in which one is needed."""
+def _could_form_quorum(history: History, key: str | None, said_gone: Set[str]) -> bool:
+    """Return whether the running nodes could form a majority of every active configuration."""
     newest = _newest(history, key)
-    alive = {p.node_id for p in _fellows(history, key, said_gone)}
+    alive = {p.node_id for p in _live_processes(history, key, said_gone)}
     return newest is not None and all(majority_of(nodes, alive) for _, nodes in newest.active())
 
 
 def _is_image_new(history: History) -> bool:
-    """Whether no node on record was made of the spec's image, and nobody knows which version of CCF it holds."""
+    """Return whether no recorded node uses the spec's image, and its CCF version is unknown."""
     spec, status = history.spec, history.status
     told = {one.image for one in status.images if one.version is not None}
     return spec.ccf_version is None and spec.image not in told | {record.image for record in status.nodes}

@@ -1,4 +1,4 @@
-"""A model of Kubernetes: machines that fail, kubelets that are cut off, claims, a scheduler, pods with finalizers."""
+"""A model of Kubernetes with failing hosts, disconnected kubelets, PVCs, a scheduler, and pods with finalizers."""
 
 from __future__ import annotations
 
@@ -43,15 +43,15 @@ from unit.simulation.ccf_model import (
 from unit.simulation.image_probes import ImageProbes
 
 IMAGE = "ccf:7"
-"""The image that nodes begin with."""
+"""The initial image of the nodes."""
 IMAGES = (IMAGE, "ccf:8")
-"""The images that can be pulled, and whose nodes go on."""
+"""The images that can be pulled and that work."""
 CRASHING_IMAGE = "ccf:7-crashes"
-"""An image that can be pulled, and whose nodes give up as soon as they start."""
+"""An image that can be pulled, but whose nodes crash at startup."""
 PULLED = frozenset({*IMAGES, CRASHING_IMAGE})
-"""All that can be pulled."""
+"""All images that can be pulled."""
 STORAGE_CLASSES = ("standard", "fast")
-"""Those that exist, the default first."""
+"""The existing StorageClasses. The first is the default."""
 COPYING_RUNTIME = "kata-without-shared-fs"
 """A RuntimeClass that gives a pod a copy of its volume, so that the node's writes never reach the volume."""
 _EARLY_REPLIES = Version.parse("7.0.15")
@@ -59,7 +59,7 @@ FIRST_UID = "0f1e2d3c-0000-0000-0000-000000000000"
 
 
 class Violation(AssertionError):
-    """Something has happened that must never happen."""
+    """An invariant was violated."""
 
 
 @dataclass
@@ -69,13 +69,13 @@ class Machine:
     boot: int = 0
     on: bool = True
     cut: bool = False
-    """Its kubelet and the API server cannot talk; what runs goes on."""
+    """Whether its kubelet is disconnected from the API server. Its pods keep running."""
     tainted: bool = False
     exists: bool = True
-    """The Kubernetes Node does."""
+    """Whether its Node object exists."""
     cordoned: bool = False
     lingers: bool = False
-    """Its pods are still there, though somebody has said that it is gone: no controller has got to them yet."""
+    """Whether its pods remain after it was declared lost, because no controller has deleted them yet."""
     cached: list[Generation] = field(default_factory=list)
     """The generations that were written through its page cache since it booted."""
 
@@ -85,7 +85,7 @@ class Machine:
 
     @property
     def given_up(self) -> bool:
-        """Whether somebody says that nothing runs there."""
+        """Whether the host was declared lost, by a taint or by deleting its Node."""
         return self.tainted or not self.exists
 
     @property
@@ -95,21 +95,21 @@ class Machine:
 
     @property
     def first_uid(self) -> str:
-        """Of the Kubernetes Node that it was at first."""
+        """The UID of its original Node object."""
         return f"uid-{self.name}"
 
 
 @dataclass
 class Pod:
     record: NodeRecord
-    """As it was when the pod was created."""
+    """The node's record at the time of the pod's creation."""
     uid: str
     owner_uid: str
     lineage: list[int]
     possibly_opened: list[int]
-    """Generations of failed attempts, to be looked at too."""
+    """The generations of failed attempts, which `stage` also inspects."""
     recoveries: int
-    """How many recoveries the service that is recovered has come through."""
+    """The recovery count of the service being recovered."""
     labels: dict[str, str]
     created_at: datetime
     annotations: dict[str, str] = field(default_factory=dict)
@@ -120,26 +120,26 @@ class Pod:
     stage_code: int | None = None
     stage_message: str = ""
     is_late: bool = False
-    """An operator that had stopped asked for it: its node may have come and gone since."""
+    """Whether a crashed operator's delayed request created it. Its node may already have run and terminated."""
     impostor: bool = False
-    """Somebody else answers at its address."""
+    """Whether another process responds at its address."""
     image: str = ""
     platform: NodePlatform | None = NodePlatform.VIRTUAL
     runtime_class: str | None = None
     stuck: PodState | None = None
-    """It comes no further than this."""
+    """The state in which it is stuck."""
     out_of_memory: bool = False
-    """What it ran needed more than its limit, and was killed."""
+    """Whether its container was killed for exceeding the memory limit."""
     failed_to_write: bool = False
     """CCF aborted because its volume was full."""
-    never_was: bool = False
-    """It was stuck, and is over: no container of it runs, nor did CCF ever."""
+    never_started: bool = False
+    """Whether it terminated while stuck. No container is running, and CCF never started."""
     rejected: str | None = None
-    """Why its kubelet has given it up; what ran may run on, and nothing of it is reported."""
+    """Why its kubelet rejected it. Its process may keep running, but the kubelet reports no container status."""
     reports: str = "deleted"
-    """When such a kubelet ends what runs and reports the end after all: `now`, when `deleted`, or `never`."""
+    """When the kubelet stops a rejected pod and reports the termination: `now`, when `deleted`, or `never`."""
     seen: ContainerView = field(default_factory=ContainerView)
-    """What the kubelet has reported of the container `ccf`."""
+    """The status that the kubelet reported for the container `ccf`."""
     is_staging: bool = False
     """Whether this is a staging pod, which runs only `stage`."""
     is_gated: bool = False
@@ -170,12 +170,12 @@ class Pod:
     def terminal(self) -> bool:
         over = self.rejected is not None and self.process is not None and not self.process.alive
         has_exited = self.stage_code is not None if self.is_staging else self.stage_code not in (None, 0)
-        return self.seen.terminated is not None or has_exited or self.never_was or over
+        return self.seen.terminated is not None or has_exited or self.never_started or over
 
 
 @dataclass
 class Staged:
-    """What `stage` has left in a generation for CCF to start from."""
+    """The data that `stage` prepared in a generation for CCF to start from."""
 
     ledger: Log = field(default_factory=list)
     is_partial: bool = False
@@ -194,36 +194,36 @@ class Claim:
     """Which node has claimed which generation."""
     staged: dict[int, Staged] = field(default_factory=dict)
     lineages: dict[int, list[int]] = field(default_factory=dict)
-    """Of which ancestors a generation is the rest."""
+    """The ancestors of each generation."""
     recoveries: dict[int, int] = field(default_factory=dict)
-    """How many recoveries the service had come through that its node was made for."""
+    """For each generation, the recovery count of the service that its node was created for."""
     annotations: dict[str, str] = field(default_factory=dict)
     full: bool = False
-    """Nothing can be written to it."""
+    """Whether the volume has no free space."""
     damage: int | None = None
-    """A survey finds that only so many entries are whole."""
+    """If the ledger is damaged, the number of entries that a survey finds intact."""
     looks_empty: bool = False
     """Candidates find no ledger, for example because another disk was mounted."""
     foreign: bool = False
-    """Another hand has put something there."""
+    """Whether data from outside the network was put on the volume."""
     storage_class: str = STORAGE_CLASSES[0]
     deleting: bool = False
     retained: bool = True
-    """Whether its volume stays when it goes."""
+    """Whether the PersistentVolume is retained when the PVC is deleted."""
     idle: bool = False
-    """No pod used it when somebody deleted it, but such as had been let go before: nothing can keep it."""
+    """Whether only released pods, or none, used the PVC when it was deleted. Nothing can then protect it."""
     waits_for: str | None = None
-    """It is to have this volume again, which still refers to the claim that is gone."""
+    """The PersistentVolume that it waits to bind, which still refers to the deleted PVC."""
     lost: bool = False
-    """Its PersistentVolume does not exist any more; what runs on it goes on."""
+    """Whether its PersistentVolume was deleted. Pods that use it keep running."""
     name: str = ""
     volume: str = ""
-    """Name of its PersistentVolume: no two ever have the same."""
+    """The name of its PersistentVolume, which is never reused."""
 
 
 @dataclass
 class Scanner:
-    """A pod that reads a volume; it has read it when its machine works."""
+    """A helper pod that reads a volume. It finishes as soon as its host is healthy."""
 
     uid: str
     volume: str
@@ -248,29 +248,29 @@ class Kubernetes:
         """Pods that were removed while their processes ran; their kubelets do not know that yet."""
         self.claims: dict[str, Claim] = {}
         self.released: dict[str, Claim] = {}
-        """What volumes hold that have outlived their claims, by the names of the volumes."""
+        """The contents of retained volumes whose PVCs are gone, by PersistentVolume name."""
         self.destroyed: list[str] = []
-        """Volumes that went with claims that pods had used when somebody deleted them."""
+        """Volumes that were destroyed with a PVC that was deleted while in use."""
         self.provisioned: list[str] = []
-        """Names of the claims that volumes were ever made for."""
+        """The PVC name of each volume that was ever provisioned."""
         self.namespace_terminating = False
         self.scanners: dict[str, Scanner] = {}
         self.probes = ImageProbes()
         self.config_maps: set[str] = set()
         self.deleted_config_maps: set[str] = set()
-        """Those that somebody else has deleted."""
-        self.too_little_for: str | None = None
+        """ConfigMaps that were deleted, but not by the operator."""
+        self.oom_container: str | None = None
         """Which container of the next candidates needs more memory than it gets: `stage` or `ccf`."""
         self.snapshot: int | None = None
-        """Seqno of the snapshot that candidates find, if they may start from one. No joiner can be sent it."""
+        """The seqno of the snapshot that candidates start from, if allowed. It cannot be sent to joiners."""
         self.has_long_ledgers = False
-        """Whether candidates leave the beginning of their ledgers to comparers, if they may; CCF does not read it."""
+        """Whether candidates, if allowed, leave the start of their ledgers to comparers. CCF does not read it."""
         self.sticks: list[PodState] = []
-        """Where the next pods get stuck, one each."""
+        """The state in which each of the next pods gets stuck."""
         self.stuck_after_staging: set[str] = set()
         """The nodes whose own pod gets stuck after their staging pod has succeeded."""
         self.spoiled = dict[str, str]()
-        """By image, the one that new pods fare as with."""
+        """Maps an image to another image whose behaviour its new pods have."""
         self.platform: NodePlatform | None = NodePlatform.VIRTUAL
         """The platform that new nodes report. With None, their reports cannot be read."""
         self.supports_synchronous_writes = True
@@ -282,11 +282,11 @@ class Kubernetes:
         self.uids = 0
         self.network_uid = FIRST_UID
         self.identity: IdentityView | None = None
-        """What clients are told."""
+        """The content of the service identity ConfigMap."""
         self.forgetful = False
-        """An old status was put back, or one was edited: plans may be older than the volumes."""
+        """Whether the status was restored or edited, so that plans can be older than the volumes."""
 
-    # What the operator does
+    # Operator actions
 
     def create_claim(self, name: str, storage_class: str | None = None) -> None:
         if name not in self.claims:
@@ -366,8 +366,8 @@ class Kubernetes:
         if (pod := self.pods.get(name)) is not None and pod.uid == uid:
             pod.is_gated = False
 
-    def would_take_along(self, name: str) -> bool:
-        """Whether a volume would be gone with this pod, be it a node's or one that reads."""
+    def would_destroy_volume(self, name: str) -> bool:
+        """Return whether removing this node pod or helper pod would destroy a volume."""
         pod, reader = self.pods.get(name), self.scanners.get(name)
         volume = pod.volume if pod is not None else reader.volume if reader is not None else ""
         claim = self.claims.get(volume)
@@ -376,7 +376,7 @@ class Kubernetes:
         return name in self._users(volume)
 
     def _users(self, volume: str) -> set[str]:
-        """Pods with a machine that name a claim, ended or not: they keep it from going."""
+        """Return the scheduled pods that use a PVC. They block its deletion, even after they terminate."""
         nodes = {pod.name for pod in self.pods.values() if pod.volume == volume and pod.machine is not None}
         return nodes | {name for name, pod in self.scanners.items() if pod.volume == volume and pod.found is not None}
 
@@ -424,7 +424,7 @@ class Kubernetes:
         if pod.deleting and not pod.finalizer and (pod.terminal or gone) and self.pods.pop(pod.name, None) is not None:
             self.orphans.append(pod)
 
-    # What happens by itself
+    # Controllers and kubelets
 
     def tick(self, now: datetime) -> None:
         for pod in self.pods_and_orphans():
@@ -438,7 +438,7 @@ class Kubernetes:
         self._protect_claims()
         for pod in list(self.pods.values()):
             machine = self.machines.get(pod.machine or "")
-            self._remove_if_done(pod)  # once its end has been reported for a while
+            self._remove_if_done(pod)  # Its termination was reported in an earlier tick.
             if machine is not None and machine.given_up and not machine.lingers:
                 pod.deleting = True  # pod garbage collection, or eviction by the taint
             if machine is not None and machine.works and machine.exists:
@@ -461,7 +461,7 @@ class Kubernetes:
             else:
                 scanner.found = json.dumps(
                     {
-                        "annotation": _shown_by(claim),
+                        "annotation": _scanned_annotation(claim),
                         "manifests": {
                             "networks": [claim.network_uid],
                             "volumes": [scanner.volume],
@@ -472,13 +472,13 @@ class Kubernetes:
                 )
 
     def begin_to_delete_claim(self, name: str, *, retained: bool) -> None:
-        """Somebody deletes a claim, which goes when no pod uses it."""
+        """Mark a PVC for deletion. It is removed when no pod uses it."""
         claim = self.claims[name]
         held = any(user in self.scanners or self.pods[user].finalizer for user in self._users(name))
         claim.deleting, claim.retained, claim.idle = True, retained, not held
 
     def _protect_claims(self) -> None:
-        """A claim that is being deleted goes when no pod uses it any more, and its volume stays or not."""
+        """Remove the terminating PVCs that no pod uses, and retain or destroy their volumes."""
         for name, claim in list(self.claims.items()):
             if not claim.deleting or self._users(name):
                 continue
@@ -489,13 +489,13 @@ class Kubernetes:
                 self.destroyed.append(claim.volume)
 
     def retain(self, volume: str) -> None:
-        """A person has a volume stay when its claim goes."""
+        """Set a PersistentVolume's reclaim policy to Retain."""
         for claim in self.claims.values():
             if claim.volume == volume:
                 claim.retained = True
 
     def rebind(self, volume: str) -> None:
-        """A person clears a volume's reference to the claim that is gone: the one that waits for it is bound."""
+        """Clear a PersistentVolume's reference to its deleted PVC, so that the waiting PVC binds."""
         waiting = next((name for name, claim in self.claims.items() if claim.waits_for == volume), None)
         held = self.released.get(volume)
         if waiting is not None and held is not None:
@@ -505,7 +505,7 @@ class Kubernetes:
             self.claims[waiting] = held
 
     def _end_orphans(self) -> None:
-        """A kubelet ends what runs of pods that are no more, before it starts others."""
+        """Stop the processes of removed pods, as a kubelet does before it starts other pods."""
         for pod in list(self.orphans):
             machine = self.machines[pod.machine or ""] if pod.machine is not None else None
             if pod.process is None or not pod.process.alive:
@@ -546,16 +546,16 @@ class Kubernetes:
             return
         if pod.process is None and pod.stage_code is None:
             if pod.stuck is not None:
-                pod.never_was = pod.never_was or pod.deleting
+                pod.never_started = pod.never_started or pod.deleting
                 return
             if pod.deleting and pod.follows_staging_pod:
-                pod.never_was = True
+                pod.never_started = True
                 return
             if pod.deleting:
                 pod.stage_code = 137
                 return
             if pod.volume not in self.claims or pod.record.name not in self.config_maps:
-                return  # its kubelet waits for what it is to mount
+                return  # The kubelet waits for the PVC and the ConfigMap.
             if not pod.follows_staging_pod:
                 self._stage(pod)
             if not pod.is_staging and pod.stage_code in (None, 0):
@@ -569,9 +569,9 @@ class Kubernetes:
             pod.seen = ContainerView(started_at=now, terminated=_end_of_ccf(pod))
 
     def _report_rejected(self, pod: Pod, now: datetime) -> None:
-        """What a kubelet does about a pod that it has given up, once it gets to it."""
+        """Stop a rejected pod and report its termination, at the time that `reports` selects."""
         if pod.process is None:
-            pod.never_was = True
+            pod.never_started = True
         elif pod.deleting or pod.reports == "now":
             ran = pod.process.alive
             self._end(pod.process)
@@ -579,10 +579,10 @@ class Kubernetes:
                 pod.seen = ContainerView(terminated=Terminated(137, "Error" if ran else "ContainerStatusUnknown"))
 
     def _stage(self, pod: Pod) -> None:
-        """What `stage` does."""
+        """Simulate the `stage` program."""
         claim, generation = self.claims[pod.volume], pod.record.generation
-        pod.out_of_memory = self.too_little_for is not None and pod.record.command is Command.RECOVER
-        if pod.out_of_memory and self.too_little_for == STAGE:
+        pod.out_of_memory = self.oom_container is not None and pod.record.command is Command.RECOVER
+        if pod.out_of_memory and self.oom_container == STAGE:
             pod.stage_code = 137
             return
         if claim.claimed.get(generation) == pod.record.name and pod.is_late:
@@ -648,7 +648,7 @@ class Kubernetes:
         if pod.record.command is Command.RECOVER:
             self._require_no_writer(pod)
             self._recover(pod, staged, disk)
-            pod.out_of_memory = self.too_little_for is not None
+            pod.out_of_memory = self.oom_container is not None
             if pod.out_of_memory and pod.process is not None:
                 self._end(pod.process)
         else:
@@ -665,7 +665,7 @@ class Kubernetes:
             self._end(pod.process)
 
     def _refuse(self, pod: Pod, claim: Claim, generation: int) -> None:
-        """`stage` has a plan that is older than the volume."""
+        """Fail `stage` because its plan is older than the volume."""
         later = [number for number in sorted(claim.claimed, reverse=True) if number >= generation]
         found = [
             {
@@ -679,7 +679,7 @@ class Kubernetes:
         pod.stage_code, pod.stage_message = 6, json.dumps({"version": 1, "outcome": "Outdated", "claims": found})
 
     def pods_and_orphans(self) -> tuple[Pod, ...]:
-        """Whatever may have a process: pods, and those that were removed while theirs ran."""
+        """Return all pods that can have a process, including pods that were removed while it ran."""
         return (*self.pods.values(), *self.orphans)
 
     def _writers(self, volume: str) -> Iterator[Pod]:
@@ -720,24 +720,24 @@ class Kubernetes:
         process.terminate()
 
     def collect(self, owner_uid: str) -> None:
-        """What belonged to a network that is gone goes, as far as no finalizer holds it."""
+        """Garbage-collect the objects of a deleted network, except those that a finalizer holds."""
         self.config_maps.clear()
         self.identity = None
         for name, pod in [*self.pods.items(), *self.scanners.items(), *self.probes.pods.items()]:
             if pod.owner_uid == owner_uid:
                 self.delete_pod(name, pod.uid)
 
-    # What fate does
+    # Faults
 
     def reject(self, name: str, why: str, *, runs_on: bool, reports: str) -> None:
-        """A kubelet does not want a pod any more: it says why, and nothing of its containers."""
+        """Reject a pod as a kubelet does, with a reason but no container status."""
         pod = self.pods[name]
         pod.rejected, pod.reports, pod.seen = why, reports, ContainerView()
         if pod.process is not None and not runs_on:
             self._end(pod.process)
 
     def kill(self, name: str) -> None:
-        """The process of this pod dies, be the pod there or collected while it ran."""
+        """Kill a pod's process, even if the pod was removed while it ran."""
         named = [pod.process for pod in self.pods_and_orphans() if pod.name == name]
         assert named, f"nothing of the name {name} was ever there, or all of it is gone"
         for process in named:
@@ -745,7 +745,7 @@ class Kubernetes:
                 self._end(process)
 
     def fill(self, volume: str) -> None:
-        """There is no byte left on a volume: what writes to it ends (CCF facts §14.6)."""
+        """Fill a volume, which terminates the nodes that write to it (CCF facts §14.6)."""
         self.claims[volume].full = True
         for pod in self._writers(volume):
             assert pod.process is not None
@@ -753,7 +753,7 @@ class Kubernetes:
             self._end(pod.process)
 
     def drain(self, volume: str) -> None:
-        """There is room on a volume again."""
+        """Free the disk space of a full volume."""
         self.claims[volume].full = False
 
     def power_off(self, name: str, *, unsynced: int = 0) -> None:
@@ -767,7 +767,7 @@ class Kubernetes:
             machine.cached.pop().lose_cache(unsynced)
 
     def power_on(self, name: str, *, says: str = "Unknown") -> None:
-        """A machine is back; its kubelet gives this reason for the end of what had run there."""
+        """Boot a host. Its kubelet reports `says` as the termination reason of the earlier containers."""
         machine = self.machines[name]
         if machine.on:
             return
@@ -779,25 +779,25 @@ class Kubernetes:
                 pod.seen = ContainerView(terminated=Terminated(255, says))
 
     def give_up(self, name: str, *, deleted: bool, lingers: bool) -> None:
-        """Somebody says that a machine is gone; whether that is so is another matter."""
+        """Declare a host lost, even if it is still running."""
         machine = self.machines[name]
         machine.tainted, machine.exists = machine.tainted or not deleted, machine.exists and not deleted
         machine.lingers = lingers
 
     def take_back(self, name: str) -> None:
-        """The taint is removed, or the kubelet registers its Node again, which makes it another."""
+        """Remove the taint, or register the Node again with a new UID."""
         machine = self.machines[name]
         machine.tainted = machine.lingers = False
         if not machine.exists:
             machine.exists, machine.uid = True, self._uid()
 
     def lose_sight(self, name: str) -> None:
-        """Neither the API server nor the operator hears of a machine; what runs there goes on."""
+        """Disconnect a host from the API server and the operator. Its pods keep running."""
         self.machines[name].cut = True
         self._mute(name, mute=True)
 
     def hear_again(self, name: str) -> None:
-        """What runs on a machine answers the operator again; its kubelet may still be cut off."""
+        """Let the operator reach a host's nodes again. Its kubelet can stay disconnected."""
         self._mute(name, mute=False)
 
     def _mute(self, name: str, *, mute: bool) -> None:
@@ -805,10 +805,10 @@ class Kubernetes:
             if pod.machine == name and pod.process is not None:
                 pod.process.mute = mute
 
-    # What a pass shows
+    # Observations
 
     def outline(self) -> list[tuple[object, ...]]:
-        """What tells one moment from another, as far as pods and their processes go."""
+        """Return a summary of the pods and processes, which is used to detect changes."""
         pods = [
             (pod.name, pod.uid, pod.machine, pod.deleting, pod.stage_code, pod.seen, sorted(pod.labels.items()))
             for pod in self.pods.values()
@@ -924,31 +924,31 @@ def _without_init_container(pod: Pod, view: PodView) -> PodView:
 
 
 def _is_late(pod: Pod, other: Pod) -> bool:
-    """Whether a candidate was asked for by an attempt before the other's, and created late: it reads no word of it."""
+    """Return whether `pod` is a delayed candidate of an earlier attempt, and does not read what `other` writes."""
     return (pod.record.attempt or 0) < (other.record.attempt or 0) and other.record.generation not in pod.lineage
 
 
 def _why_killed(pod: Pod) -> str:
-    """The kubelet's reason for the end of what a pod ran."""
+    """Return the kubelet's termination reason for a pod's container."""
     return "OOMKilled" if pod.out_of_memory else "Error"
 
 
 def _end_of_ccf(pod: Pod) -> Terminated:
-    """What a kubelet reports of a process that nobody has told to end."""
+    """Return the termination that a kubelet reports when CCF exits unexpectedly."""
     if pod.failed_to_write:  # From 7.0.19 on, the message need not mention disk space.
         return Terminated(134, "Error", "Ledger operations task failed with exception: Failed to write entry to ledger")
     return Terminated(134, "Error") if pod.image == CRASHING_IMAGE else Terminated(137, _why_killed(pod))
 
 
 def _ccf_view(pod: Pod) -> ContainerView:
-    """What a kubelet reports of the container `ccf`."""
-    if pod.never_was and not pod.rejected:
+    """Return the status that a kubelet reports for the container `ccf`."""
+    if pod.never_started and not pod.rejected:
         return ContainerView(waiting_reason="PodInitializing")
     return ContainerView(waiting_reason="ImagePullBackOff") if _lacks_its_image(pod) else pod.seen
 
 
 def _lacks_its_image(pod: Pod) -> bool:
-    """Whether `stage` has done its part, and the image of CCF cannot be pulled."""
+    """Return whether `stage` has finished and the CCF image cannot be pulled."""
     return pod.stuck is PodState.PULLING and pod.image not in PULLED and pod.machine is not None and not pod.rejected
 
 
@@ -957,7 +957,7 @@ def _end_of_stage(pod: Pod) -> Terminated:
 
 
 def _stuck_stage(pod: Pod) -> ContainerView:
-    """What the kubelet reports of `stage` before that has ended by itself."""
+    """Return the status that a kubelet reports for `stage` while the model has no exit code for it."""
     match pod.stuck if pod.machine is not None else None:
         case PodState.PULLING if _lacks_its_image(pod):
             return ContainerView(terminated=Terminated(0))
@@ -965,7 +965,7 @@ def _stuck_stage(pod: Pod) -> ContainerView:
             return ContainerView(waiting_reason="ImagePullBackOff")
         case PodState.CREATING:
             return ContainerView(waiting_reason="CreateContainerConfigError")
-        case PodState.STAGING if not pod.never_was:
+        case PodState.STAGING if not pod.never_started:
             return ContainerView(running=True)
         case PodState.STAGED:
             return ContainerView(terminated=Terminated(0))
@@ -994,8 +994,8 @@ def _scanner_view(name: str, pod: Scanner) -> PodView:
     )
 
 
-def _shown_by(claim: Claim) -> dict[str, object] | None:
-    """The newest ledger on a volume of a service that was open, and whose it is."""
+def _scanned_annotation(claim: Claim) -> dict[str, object] | None:
+    """Return the annotation for the volume's newest ledger of an opened service."""
     for number in sorted(claim.generations, reverse=True):
         lineage = [*claim.lineages.get(number, []), number]
         log = read_lineage(claim.generations[n] for n in lineage if n in claim.generations)
@@ -1012,7 +1012,7 @@ def _shown_by(claim: Claim) -> dict[str, object] | None:
 
 
 def _survey(log: Log, written: int) -> dict[str, object]:
-    """What a reading of the files finds: `log` is whole, `written` entries are claimed to be there."""
+    """Return the survey of a ledger that should have `written` entries, and whose intact part is `log`."""
     last = configurations(log)[-4:]
     return {
         "lastSigned": str(end_of(log)) if log else None,
@@ -1028,7 +1028,7 @@ def _survey(log: Log, written: int) -> dict[str, object]:
 
 
 def _later_services(claim: Claim, pod: Pod) -> dict[str, list[str]]:
-    """Later services that generations of failed attempts show to have been opened."""
+    """Return the later services that opened, according to the generations of failed attempts."""
     opened = []
     for number in pod.possibly_opened:
         ancestors = [*claim.lineages.get(number, []), number]

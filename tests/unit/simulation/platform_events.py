@@ -1,4 +1,4 @@
-"""What platforms do to a network: kubelets that reject, what is taken away or refused, and nodes that answer late."""
+"""Platform events: rejected pods, deleted objects, refused requests and slow nodes."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGE, IMAGES, Pod
 
 REASONS = ("NodeAffinity", "UnexpectedAdmissionError", "Evicted", "Preempting")
-"""Why kubelets give pods up."""
+"""Reasons for which a kubelet rejects a pod."""
 
 BROKEN_IMAGE = "ccf:7-not-there"
 """An image that cannot be pulled."""
 
 
 def _chosen(pods: list[Pod], pick: int) -> list[Pod]:
-    """One of them, or (from 24 on) those of one machine."""
+    """Return one pod, or all pods of one host if `pick` is at least 24."""
     if not pods:
         return []
     one = pods[pick % len(pods)]
@@ -27,7 +27,7 @@ def _chosen(pods: list[Pod], pick: int) -> list[Pod]:
 
 
 def _reject(history: History, pick: int, how: int) -> None:
-    """A kubelet gives pods up; what they ran has ended or not, and it reports that at once, when asked to, or never."""
+    """Reject pods. `how` selects whether they keep running, and when the kubelet reports their termination."""
     pods = [p for p in history.cluster.pods.values() if p.machine and not p.terminal and not p.rejected]
     for pod in _chosen(pods, pick):
         history.cluster.reject(
@@ -39,13 +39,13 @@ def _reject(history: History, pick: int, how: int) -> None:
 
 
 def _image(history: History, pick: int, how: int) -> None:
-    """The image of the spec cannot be pulled any more, or (0) can be; more of the spec may change with it."""
+    """Set an image that cannot be pulled, or a working one if `how` is 0. The log level can change too."""
     history.correct_image(BROKEN_IMAGE if how else IMAGE)
     history.spec = history.spec.model_copy(update={"log_level": LogLevel.DEBUG if pick % 2 else LogLevel.INFO})
 
 
 def _delete_object(history: History, pick: int, how: int) -> None:
-    """Somebody deletes what is not a pod and not a claim: a node's ConfigMap, or what clients are told."""
+    """Delete a node's ConfigMap or the service identity ConfigMap."""
     if how % 2:
         history.lose_identity()
     elif names := sorted(history.cluster.config_maps):
@@ -54,27 +54,27 @@ def _delete_object(history: History, pick: int, how: int) -> None:
 
 
 def _relabel(history: History, pick: int, how: int) -> None:
-    """Somebody, or a webhook, takes labels off pods: one of them (0) all, or one label."""
+    """Remove one label from pods, or all labels if `how` is 0, as a user or a webhook can."""
     for pod in _chosen(list(history.cluster.pods.values()), pick):
         for key in sorted(pod.labels)[how - 1 : how] if how else list(pod.labels):
             del pod.labels[key]
 
 
 def _take_finalizer(history: History, pick: int, how: int) -> None:
-    """Somebody takes the finalizers off pods that the operator has seen, and that nobody deletes."""
+    """Remove the finalizers from pods that the operator has recorded and that are not being deleted."""
     seen = {record.pod_uid for record in history.status.nodes}
     for pod in _chosen([pod for pod in history.cluster.pods.values() if pod.uid in seen and not pod.deleting], pick):
         pod.finalizer = False
 
 
 def _cordon(history: History, pick: int, how: int) -> None:
-    """Machines are cordoned (0: all, or none of them any more)."""
+    """Cordon some hosts, or all if `pick` is 0. If `how` is 0, uncordon all hosts."""
     for number, machine in enumerate(history.cluster.machines.values()):
         machine.cordoned = how > 0 and (not pick or bool((pick >> number) & 1))
 
 
 def _cordon_one(history: History, pick: int) -> list[str]:
-    """Cordon one machine; the names of its pods."""
+    """Cordon one host, and return the names of its pods."""
     machines = list(history.cluster.machines.values())
     machine = machines[pick % len(machines)]
     machine.cordoned = True
@@ -82,65 +82,65 @@ def _cordon_one(history: History, pick: int) -> list[str]:
 
 
 def _drain(history: History, pick: int, how: int) -> None:
-    """A machine is drained by force: it is cordoned, and its pods are deleted."""
+    """Drain a host by force: cordon it and delete its pods."""
     for pod in _cordon_one(history, pick):
         history.delete_by_hand(pod)
 
 
 def _evict(history: History, pick: int, how: int) -> None:
-    """A machine is drained as kubectl does it: it is cordoned, and its pods are evicted as far as budgets allow."""
+    """Drain a host as kubectl does: cordon it, and evict the pods that the PodDisruptionBudgets allow."""
     for pod in _cordon_one(history, pick):
         history.evict(pod)
 
 
 def _refuse_all(history: History, pick: int, how: int) -> None:
-    """The API server refuses all that changes anything, or (0) nothing any more; events are published all the same."""
+    """Make the API server refuse every effect except Events, or none if `how` is 0."""
     every = frozenset(kind for kind in get_args(fx.Effect) if kind is not fx.PublishEvent)
     history.refused = every if how else frozenset()
 
 
 def _conflicts(history: History, pick: int, how: int) -> None:
-    """Status updates meet a conflict so many times: nothing of what was decided is done."""
+    """Run reconciles whose status writes conflict, so that none of their effects apply."""
     for _ in range(1 + how):
         history.reconcile(lost_update=True)
 
 
 def _late_answers(history: History, pick: int, how: int) -> None:
-    """Nodes answer only after a while; more than ten seconds is as good as never (0: at once)."""
+    """Delay the nodes' responses, or remove the delay if `how` is 0. A delay above ten seconds times out."""
     for number, pod in enumerate(history.processes()):
         if pod.process is not None and (pick >> (number % 5)) & 1:
             pod.process.answers_after = (0.0, 3.0, 6.0, 9.5, 14.0)[how % 5]
 
 
 def _new_image(history: History, pick: int, how: int) -> None:
-    """The spec names another image that works, or (0) the first one again."""
+    """Set another working image, or the initial image if `how` is even."""
     history.correct_image(IMAGES[how % len(IMAGES)])
 
 
 def _crashing_image(history: History, pick: int, how: int) -> None:
-    """The spec names an image whose nodes give up as soon as they start."""
+    """Set an image whose nodes crash at startup."""
     history.correct_image(CRASHING_IMAGE)
 
 
 def _abort(history: History, pick: int, how: int) -> None:
-    """A person goes back to the image of before, as `kubectl ccf rollout abort` does."""
+    """Return to the previous image, as `kubectl ccf rollout abort` does."""
     rollout = history.status.rollout
     if rollout is not None and rollout.phase is not RolloutPhase.COMPLETE:
         history.correct_image(rollout.previous.image)
 
 
 def _resume(history: History, pick: int, how: int) -> None:
-    """A person has the new nodes tried again, whatever has become of them."""
+    """Resume the rollout, whatever happened to its new nodes."""
     history.roll_out(paused=False, resumed_at=history.now.isoformat())
 
 
 def _replace(history: History, pick: int, how: int) -> None:
-    """A person wants some nodes replaced by new ones, though nothing is known to be wrong with them."""
+    """Request the replacement of some nodes, even if they are healthy."""
     history.roll_out(replace=[pod.name for pod in _chosen(history.processes(), pick)])
 
 
 def _pause(history: History, pick: int, how: int) -> None:
-    """A person wants no node replaced that is well, or (0) does not mind any more."""
+    """Pause the replacement of healthy nodes, or unpause it if `how` is 0."""
     history.roll_out(paused=how > 0)
 
 

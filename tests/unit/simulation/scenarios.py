@@ -1,4 +1,4 @@
-"""Histories made on purpose, one for each way to go wrong. Each fails if the network does not end as it should."""
+"""Fixed histories, one for each failure mode. Each fails unless the network reaches the expected state."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def _opened(nodes: int, trusted: bool, _with_staging_pods: bool) -> History:
 
 
 def opened(nodes: int = 3, *, trusted: bool = False) -> History:
-    """A network that runs, with a few committed transactions."""
+    """Return a running network with a few committed transactions."""
     history = copy.deepcopy(_opened(nodes, trusted, staging.is_enabled()))
     for _ in range(3):
         history.write()
@@ -51,7 +51,7 @@ def kill(history: History, *names: str) -> None:
 
 
 def commits(history: History, writes: int = 1) -> None:
-    """Clients write, and see something committed."""
+    """Send client writes, and check that at least one entry commits."""
     before = len(history.committed)
     for _ in range(writes):
         history.write()
@@ -63,20 +63,20 @@ def names(history: History) -> list[str]:
 
 
 def ends_whole(history: History) -> None:
-    """The network runs in the end, with all that was committed, and is then left alone."""
+    """Repair all faults, and check that the network becomes healthy and idle without data loss."""
     history.see_to_the_end()
     check_whole(history)
 
 
 def check_whole(history: History) -> None:
-    """The network runs, with all that was committed, and is left alone."""
+    """Check that the network is healthy and idle, and has every committed entry."""
     assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
     history.check_nothing_is_lost()
     history.check_is_settled()
 
 
-def ends_with_a_person(history: History) -> None:
-    """Something may be missing, so nothing is chosen."""
+def ends_blocked_without_winner(history: History) -> None:
+    """Check that the recovery is blocked without a winner, because data may be missing."""
     history.see_to_the_end()
     assert history.status.phase is Phase.BLOCKED, (history.status.phase, history.status.reason)
     assert history.status.attempt is not None
@@ -101,7 +101,7 @@ def asked(history: History) -> bool:
 
 
 def awaiting_members() -> History:
-    """A network that was lost and recovered, and whose members are asked to open it."""
+    """Return a recovered network that waits for its members to open it."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: asked(history))
@@ -118,7 +118,7 @@ def a_majority_is_killed() -> None:
 
 
 def every_other_operator_dies_of_its_first_effect() -> None:
-    """It has written what it has decided; the next one does it, and tells of it."""
+    """One operator writes the status and crashes. The next applies the effects and publishes the Events."""
     history = opened()
     kill(history, *names(history)[:2])
     for _ in range(40):
@@ -129,7 +129,7 @@ def every_other_operator_dies_of_its_first_effect() -> None:
 
 
 def kubelets_are_cut_off() -> None:
-    """The API server does not hear of two machines for long, while their nodes go on."""
+    """Two kubelets are disconnected for a long time while their nodes keep running. No recovery starts."""
     history = opened()
     for name in ("m0", "m1"):
         history.cluster.machines[name].cut = True
@@ -155,7 +155,7 @@ def everybody_is_silent() -> None:
 
 
 def the_operator_is_cut_off() -> None:
-    """From all nodes of all networks: they and their clients go on, and nobody is told to end any."""
+    """The operator reaches no node of any network. The service continues, and no advice says to stop a node."""
     history = opened()
     before = {pod.name for pod in history.processes()}
     history.cut_operator_off()
@@ -172,7 +172,7 @@ def the_operator_is_cut_off() -> None:
 
 
 def one_is_recovered_twice() -> None:
-    """What the second recovery reads is in two generations."""
+    """The second recovery reads a ledger that spans two generations."""
     history = opened(1)
     for _ in range(2):
         kill(history)
@@ -182,12 +182,12 @@ def one_is_recovered_twice() -> None:
 
 
 def a_candidate_hangs() -> None:
-    """Its ledger goes on beyond the others', so that it might have been the best."""
+    """The hung candidate has the longest ledger, so it could have won."""
     history = opened()
     leader = history.leader()
     assert leader is not None
     volume = next(pod.volume for pod in history.processes() if pod.process is leader)
-    history.append_in_vain(leader.pod, 3)
+    history.append_uncommitted(leader.pod, 3)
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, volume)
@@ -204,7 +204,7 @@ def freeze_candidates(history: History, *volumes: str) -> None:
 
 
 def a_candidate_that_could_be_no_better_hangs() -> None:
-    """What `stage` has read and verified of its ledger says so: the others need not wait for it."""
+    """The survey shows that a hung candidate cannot have a better ledger, so the choice does not wait for it."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
@@ -231,7 +231,7 @@ def those_that_have_all_recover_last() -> None:
 
 
 def a_volume_is_of_an_earlier_service() -> None:
-    """It was restored from a backup, and goes on far beyond what the service of today holds (CCF facts §8.8)."""
+    """A volume restored from a backup has a much longer ledger than the current service (CCF facts §8.8)."""
     history = opened()
     kill(history)
     ends_whole(history)
@@ -247,7 +247,7 @@ def a_volume_is_of_an_earlier_service() -> None:
 
 
 def damage_hides_what_was_committed() -> None:
-    """The one that has all is lost, another is damaged, the third lags behind."""
+    """The complete ledger is lost, the second is damaged, and the third lags behind."""
     history = opened()
     first, second, third = names(history)
     history.process(third).slow = True
@@ -257,11 +257,11 @@ def damage_hides_what_was_committed() -> None:
     kill(history)
     history.cluster.claims[volumes[second]].damage = 4
     history.lose_claim(volumes[first])
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def a_long_ledger_has_rotted_where_ccf_does_not_read() -> None:
-    """Of equal ledgers this one would be chosen."""
+    """The corrupted ledger is the one that would win a tie."""
     history = opened()
     history.cluster.has_long_ledgers = True
     rotten = min(history.cluster.claims)
@@ -290,7 +290,7 @@ def a_primary_appends_in_vain() -> None:
     cut_off = history.leader()
     assert cut_off is not None
     cut_off.side = 1
-    history.append_in_vain(cut_off.pod, 20)
+    history.append_uncommitted(cut_off.pod, 20)
     history.pass_time(5)
     for _ in range(3):
         history.write()
@@ -301,7 +301,7 @@ def a_primary_appends_in_vain() -> None:
 
 
 def joiners_go_on_before_their_trust_was_seen_committed() -> None:
-    """The first node ends at that moment; what the others committed is on volumes that are known by then."""
+    """The first node terminates at that moment. The operator already knows the volumes with the joiners' commits."""
     history = opened(1)
     history.spec = history.spec.model_copy(update={"nodes": 3})
     history.generation += 1
@@ -323,7 +323,7 @@ def joiners_go_on_before_their_trust_was_seen_committed() -> None:
 
 
 def _cut_off_with_a_joiner(history: History) -> tuple[Process, Process]:
-    """The primary, which is cut off from the others, and the joiner that it trusts in that moment."""
+    """Partition the primary from its backups while it trusts a joiner. Return the primary and the joiner."""
     history.spec = history.spec.model_copy(update={"nodes": 4})
     history.generation += 1
     history.settle()
@@ -337,7 +337,7 @@ def _cut_off_with_a_joiner(history: History) -> tuple[Process, Process]:
 
 
 def a_primary_trusts_a_joiner_as_it_is_cut_off() -> None:
-    """It sends the joiner its keys, and the others elect one of themselves who has never heard of it."""
+    """The primary sends its keys to the joiner. The other nodes elect a primary that does not know the joiner."""
     history = opened()
     isolated, joiner = _cut_off_with_a_joiner(history)
     history.ccf.tick()
@@ -348,7 +348,7 @@ def a_primary_trusts_a_joiner_as_it_is_cut_off() -> None:
 
 
 def the_others_elect_one_that_commits_nothing() -> None:
-    """It does not know the joiner either, but the primary that was cut off can still win, and then does."""
+    """The new primary does not know the joiner, but the partitioned primary can still win an election, and does."""
     history = opened()
     isolated, joiner = _cut_off_with_a_joiner(history)
     others = [process for process in history.ccf.processes.values() if process not in (isolated, joiner)]
@@ -369,7 +369,7 @@ def the_others_elect_one_that_commits_nothing() -> None:
 
 
 def a_survivor_cannot_be_fenced() -> None:
-    """It hangs, on a machine whose kubelet is cut off: its ledger is done without."""
+    """The survivor hangs on a host with a disconnected kubelet. The recovery continues without its ledger."""
     history = opened()
     first, second, third = names(history)
     history.process(third).mute = True
@@ -383,7 +383,7 @@ def a_survivor_cannot_be_fenced() -> None:
 
 
 def a_survivor_that_is_needed_cannot_be_fenced() -> None:
-    """The others' disks may lack what was written last: it is waited for, for a while, and then a person is asked."""
+    """The other disks may lack the last writes. The recovery waits for the survivor, and then requires approval."""
     history = opened()
     first, second, third = names(history)
     history.process(third).mute = True
@@ -401,7 +401,7 @@ def a_survivor_that_is_needed_cannot_be_fenced() -> None:
 
 
 def a_candidate_lies(how: int, result: CandidateResult) -> None:
-    """What it says does not fit what its ledger was found to be."""
+    """A candidate's response contradicts the survey of its ledger."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
@@ -428,7 +428,7 @@ def it_claims_more_than_its_ledger_holds() -> None:
 
 
 def the_configuration_grew_unseen() -> None:
-    """Two joiners were trusted, and went on without the first, while the operator was away."""
+    """While the operator is down, two joiners are trusted and continue without the first node."""
     history = opened(1)
     history.spec = history.spec.model_copy(update={"nodes": 3})
     history.generation += 1
@@ -441,7 +441,7 @@ def the_configuration_grew_unseen() -> None:
     history.pass_time(1)
     commits(history)
     kill(history)
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def only_the_one_that_lags_is_left() -> None:
@@ -455,32 +455,32 @@ def only_the_one_that_lags_is_left() -> None:
     kill(history)
     history.lose_claim(volumes[first])
     history.lose_claim(volumes[second])
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def the_ends_of_all_disks_are_lost(trusted: bool = True) -> None:
-    """A power cut of all machines, of which the mark has been seen."""
+    """A power cut on all hosts loses entries that the high-water mark covers."""
     history = opened(trusted=trusted)
     history.pass_time(6)
     history.settle()
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=2)
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def the_ends_of_all_disks_are_lost_unseen() -> None:
-    """The same, where the operator had not looked since."""
+    """A power cut on all hosts loses entries that the operator has not observed."""
     history = opened()
     history.settle()
     for _ in range(3):
         history.write()
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=3)
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def the_ends_of_all_disks_are_lost_and_nobody_says_so() -> None:
-    """After the machines are back, only that they have booted tells it."""
+    """After the hosts return, their new boot IDs are the only sign of the power cut."""
     history = opened()
     history.settle()
     for _ in range(3):
@@ -489,7 +489,7 @@ def the_ends_of_all_disks_are_lost_and_nobody_says_so() -> None:
         history.cluster.power_off(machine, unsynced=3)
     for machine in history.cluster.machines:
         history.cluster.power_on(machine, says="Error")
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
 
 
 def an_approval_is_of_what_was_shown() -> None:
@@ -505,13 +505,13 @@ def an_approval_is_of_what_was_shown() -> None:
     history.decide(Action.EXCLUDE, volume=attempt.candidates[0].volume)
     history.reconcile()
     history.decide(Action.APPROVE, token=shown)
-    ends_with_a_person(history)
+    ends_blocked_without_winner(history)
     history.see_to_the_end(decides=True)
     assert history.is_whole(), history.status.message
 
 
 def a_joiner_lags_behind() -> None:
-    """It is trusted, and knows its service, but not all that was committed since (CCF facts §8.8)."""
+    """The joiner is trusted and knows its service, but lacks later commits (CCF facts §8.8)."""
     history = opened()
     kill(history)
     recovered = len(next(iter(history.ccf.processes.values())).log)
@@ -553,7 +553,7 @@ def the_winner_cannot_read_its_private_ledger() -> None:
 
 
 def a_ledger_does_not_decrypt() -> None:
-    """As often as it is chosen: the next attempt chooses another that ends alike."""
+    """Decryption fails whenever this ledger wins. The next attempt chooses another ledger with the same TxID."""
     history = opened()
     kill(history)
     for _ in range(4):
@@ -584,7 +584,7 @@ def nobody_can_read_the_private_ledger() -> None:
 
 
 def members_open_it_unasked_and_it_is_lost() -> None:
-    """Nobody looked between the choice and the loss: that the service was open is on the winner's volume alone."""
+    """No reconcile runs between the choice and the loss, so only the winner's volume records the opening."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: chosen(history))
@@ -597,7 +597,7 @@ def members_open_it_unasked_and_it_is_lost() -> None:
 
 
 def an_impostor_answers() -> None:
-    """Another process has the address of a pod whose machine is cut off."""
+    """Another process responds at the address of a node's pod."""
     history = opened()
     history.settle()
     pod = history.processes()[0]
@@ -623,7 +623,7 @@ def members_are_slow() -> None:
 
 
 def an_opening_is_seen_before_it_commits() -> None:
-    """The winner says Open to itself, then dies: a dead end that CCF cannot leave (CCF facts §8.8)."""
+    """The winner reports Open and dies before that commits. CCF cannot leave this state (CCF facts §8.8)."""
     history = awaiting_members()
     history.accept()
     history.reconcile()
@@ -649,7 +649,7 @@ def the_winner_dies_among_its_joiners() -> None:
 
 
 def opened_and_lost_while_nobody_looked() -> None:
-    """The operator is away; the members open the recovered service, clients write, and the majority dies."""
+    """While the operator is down, the members open the recovered service, clients write, and the nodes die."""
     history = awaiting_members()
     history.accept()
     history.submit_shares()
@@ -661,10 +661,10 @@ def opened_and_lost_while_nobody_looked() -> None:
 
 
 def opened_by_two_that_die_while_the_others_cannot_go_on() -> None:
-    """Two joiners are cut off from the winner, which trusts two more that the spec wants by then.
+    """Two joiners are partitioned from the winner, which trusts two more after the network is scaled up.
 
-    The members open the service where a majority is, clients write, and that majority dies before the operator looks.
-    Those who are left know of nothing, are more, and can never lead.
+    The members open the service on a majority, clients write, and that majority dies before the next reconcile. The
+    remaining nodes are more numerous, but they do not know of the opening and can never elect a primary.
     """
     history = awaiting_members()
     winner = history.recovering_leader()
@@ -695,7 +695,7 @@ def the_winner_dies_before_anybody_was_asked() -> None:
 
 
 def joiners_get_no_snapshot(until: Callable[[History], bool]) -> None:
-    """The winner lives, and so it is a person who ends its attempt; the one that succeeds has read the whole ledger."""
+    """The winner is alive, so an administrator must abort the attempt. The next attempt replays the whole ledger."""
     history = opened()
     history.cluster.snapshot = 3
     kill(history)
@@ -718,9 +718,10 @@ def joiners_get_no_snapshot_and_members_are_asked() -> None:
 
 
 def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None], ...] = ()) -> None:
-    """Nobody but the members does anything: they go on with its joiners, or with another winner.
+    """Only the members need to act. The recovery continues with the joiners or with another winner.
 
-    `received`: how much of the ledger its joiners have when that happens; `after`: what members have done by then.
+    `received` is the number of entries that each joiner has when the disk fills. `after` lists the members' actions
+    before that.
     """
     history = opened()
     kill(history)
@@ -750,12 +751,12 @@ def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None
 
 
 def the_winners_disk_fills_before_its_joiners_have_received_anything() -> None:
-    """Nobody can lead its service any more, and nobody can have opened it."""
+    """The winner's service cannot elect a primary, and it cannot have been opened."""
     the_winners_disk_fills(0, 0)
 
 
 def every_disk_fills_after_the_choice() -> None:
-    """How much room is needed is told, and it goes on once there is as much."""
+    """The status reports the missing disk space, and the recovery continues when that space is available."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: chosen(history))
@@ -786,13 +787,13 @@ def a_retired_node_is_not_hurried() -> None:
     assert leader is not None
     for process in history.ccf.group(leader):
         process.slow = process is not leader
-    history.trust_and_remove()  # is not committed yet
+    history.trust_and_remove()  # The reconfiguration does not commit yet.
     history.settle()
     ends_whole(history)
 
 
 def a_drill() -> None:
-    """A person ends a service that is well; a client that holds on to it writes to the last."""
+    """An administrator starts the recovery of a healthy service, while a connected client keeps writing."""
     history = opened()
     history.start_recovery()
     reconcile_until(history, lambda: history.status.start is not None)
@@ -815,7 +816,7 @@ def a_drill_whose_operator_dies_at_every_effect() -> None:
 
 
 def a_drill_that_is_cut_off() -> None:
-    """Two machines do not hear that their pods are to end, and their nodes go on; nothing begins before they have."""
+    """Two disconnected kubelets do not stop their nodes. No attempt begins until they do."""
     history = opened()
     for name in ("m0", "m1"):
         history.cluster.machines[name].cut = True
@@ -831,7 +832,7 @@ def a_drill_that_is_cut_off() -> None:
 
 
 def what_hangs_is_given_up() -> None:
-    """Silence proves nothing; a person has the nodes ended, and their ends do."""
+    """Unresponsive nodes do not prove a quorum loss. An administrator stops them, and their terminations prove it."""
     history = opened()
     for pod in history.processes()[:2]:
         history.process(pod.name).frozen = True
@@ -843,7 +844,7 @@ def what_hangs_is_given_up() -> None:
 
 
 def it_is_deleted_and_applied_again() -> None:
-    """A person says whether the volumes that are found are to be recovered; nothing is started over them unasked."""
+    """An administrator decides whether to recover the existing volumes. No node starts before that."""
     history = opened()
     history.settle()
     history.delete_and_apply()
@@ -864,7 +865,7 @@ def it_is_deleted_in_the_middle_of_a_recovery() -> None:
 
 
 def the_status_is_lost_while_all_is_well() -> None:
-    """What the nodes and their claims say is enough to go on with."""
+    """The operator rebuilds the status from the nodes and their PVCs."""
     history = opened()
     kill(history)
     ends_whole(history)
@@ -881,7 +882,7 @@ def the_status_is_lost_while_all_is_well() -> None:
 
 
 def the_status_is_lost_after_a_pod_has_gone() -> None:
-    """Nothing tells any more who the node was: members are asked to remove it if it runs nowhere."""
+    """The node's identity is no longer known. The status asks the members to remove it if it is not running."""
     history = opened()
     gone = names(history)[0]
     history.delete_by_hand(gone)
@@ -892,16 +893,16 @@ def the_status_is_lost_after_a_pod_has_gone() -> None:
 
 
 def the_status_is_lost_before_anything_was_recovered() -> None:
-    """Candidates run of which nobody knows: a person ends them, and adopts what is found."""
+    """Candidates run without records. An administrator stops them and adopts the volumes."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     history.lose_status()
-    ends_with_the_persons_word(history)
+    ends_healthy_after_adoption(history)
 
 
 def the_status_is_lost_while_members_are_awaited() -> None:
-    """They are not hurried: once they have opened the service, it goes on."""
+    """The operator waits for the members, and continues after they open the service."""
     history = awaiting_members()
     history.accept()
     history.submit_shares(reading=5)
@@ -918,23 +919,23 @@ def the_status_is_lost_while_members_are_awaited() -> None:
 def the_status_is_lost_and_members_do_not_come() -> None:
     history = awaiting_members()
     history.lose_status()
-    ends_with_the_persons_word(history)
+    ends_healthy_after_adoption(history)
 
 
 def the_status_is_lost_and_then_all_that_was_opened_since() -> None:
-    """The claims speak of the service before: what the volumes hold is read before anything is adopted."""
+    """The PVC annotations name the previous service, so the operator reads the volumes before it adopts them."""
     history = awaiting_members()
     history.accept()
     history.submit_shares()
     commits(history)
     kill(history)
     history.lose_status()
-    ends_with_the_persons_word(history)
+    ends_healthy_after_adoption(history)
     assert history.status.recoveries == 2
 
 
 def believed_gone(history: History, *machines: str) -> None:
-    """Nobody hears of machines, and somebody taints them out-of-service; what runs there goes on."""
+    """Disconnect hosts and taint them out-of-service, while their nodes keep running."""
     for name in machines:
         history.cluster.lose_sight(name)
         history.cluster.give_up(name, deleted=False, lingers=True)
@@ -946,8 +947,8 @@ def come_back(history: History, *machines: str) -> None:
         history.cluster.take_back(name)
 
 
-def it_is_written_that_it_is_lost(history: History) -> None:
-    """The operator dies before it does anything of that."""
+def record_attempt_without_effects(history: History) -> None:
+    """Reconcile until the status records an attempt. The operator crashes before it applies any effect."""
     for _ in range(10):
         if history.status.attempt is None:
             history.reconcile(stop_after=0)
@@ -958,7 +959,7 @@ def a_service_comes_back_before_anything_was_fenced() -> None:
     history = opened()
     before = names(history)
     believed_gone(history, "m0", "m1")
-    it_is_written_that_it_is_lost(history)
+    record_attempt_without_effects(history)
     come_back(history, "m0", "m1")
     ends_whole(history)
     assert names(history) == before
@@ -968,7 +969,7 @@ def a_service_comes_back_before_anything_was_fenced() -> None:
 def a_node_comes_back_before_its_volumes_candidate_was_made() -> None:
     history = opened()
     believed_gone(history, "m0", "m1")
-    it_is_written_that_it_is_lost(history)
+    record_attempt_without_effects(history)
     come_back(history, "m1")
     history.cluster.machines["m1"].cut = False
     for _ in range(3):
@@ -978,7 +979,7 @@ def a_node_comes_back_before_its_volumes_candidate_was_made() -> None:
 
 
 def there_are_two_services(of_two: Action = Action.ABORT) -> None:
-    """It comes back after the members have opened the other: a person had approved to recover what one volume held."""
+    """The old service returns after the members opened another, which was recovered from one volume with approval."""
     history = opened(trusted=True)
     history.of_two = of_two
     believed_gone(history, "m0", "m1")
@@ -1003,8 +1004,8 @@ def a_person_goes_on_with_the_recovered_one() -> None:
     there_are_two_services(Action.APPROVE)
 
 
-def ends_with_the_persons_word(history: History) -> None:
-    """Nothing is started unasked; a person ends what runs and adopts what is found."""
+def ends_healthy_after_adoption(history: History) -> None:
+    """Check that the network is blocked until an administrator stops the nodes and adopts the volumes."""
     history.settle()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "VolumesFound")
     for name in names(history):
@@ -1019,7 +1020,7 @@ def _candidates(history: History) -> list[Candidate]:
 
 
 def pods_of_a_recovery_never_become() -> None:
-    """In whichever state they are stuck: one that has lost its sandbox for ever, what keeps the others is mended."""
+    """Candidates get stuck in each pod state. A lost sandbox is permanent, and the other causes are repaired."""
     for state in (PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED):
         history = opened()
         history.cluster.sticks += [state] * 3
@@ -1041,10 +1042,10 @@ def what_keeps_a_candidate_is_mended_after_it_was_given_up() -> None:
 
 
 def candidates_get_too_little_memory() -> None:
-    """It is said so, whichever container it is; and what had been tried in vain for long is tried again."""
+    """The status reports the OOM kill of either container. Candidates are retried even after many failures."""
     for container in (STAGE, CCF):
         history = opened()
-        history.cluster.too_little_for = container
+        history.cluster.oom_container = container
         kill(history)
         for _ in range(60):
             history.reconcile()
@@ -1052,7 +1053,7 @@ def candidates_get_too_little_memory() -> None:
         assert history.status.reason == Reason.NOTHING_RECOVERED
         assert "OOMKilled" in history.status.message
         assert "spec.pods.resources.limits.memory" in history.status.next_step
-        history.cluster.too_little_for = None
+        history.cluster.oom_container = None
         for _ in range(20):
             history.reconcile()
             history.pass_time(120)
@@ -1061,7 +1062,7 @@ def candidates_get_too_little_memory() -> None:
 
 
 def candidates_are_evicted_before_they_start() -> list[str]:
-    """Why none has recovered anything is said, and they are tried again once their machines take them."""
+    """The status reports why nothing was recovered. Candidates are retried once their hosts accept them."""
     history = opened()
     history.cluster.sticks += [PodState.ATTACHING] * 30
     kill(history)
@@ -1083,7 +1084,7 @@ def candidates_are_evicted_before_they_start() -> list[str]:
 
 
 def a_candidate_is_rejected_that_runs_on() -> None:
-    """It is silent, and its kubelet reports its end only once it is asked for that: then another takes its place."""
+    """The candidate is unresponsive. Its kubelet reports the termination only on deletion. It is then replaced."""
     history = opened(1, trusted=True)
     kill(history)
     reconcile_until(history, lambda: history.processes())
@@ -1111,7 +1112,7 @@ def a_corrected_spec_is_taken_up_by_what_never_started() -> None:
 
 
 def a_joiner_whose_pod_is_refused_is_not_made_from_another_spec() -> None:
-    """Not even where nobody leads who another one could join through."""
+    """This holds even if there is no primary through which a replacement could join."""
     history = opened(trusted=True)
     history.refused = frozenset({fx.CreateNode})
     kill(history, history.processes()[0].name)
@@ -1126,7 +1127,7 @@ def a_joiner_whose_pod_is_refused_is_not_made_from_another_spec() -> None:
 
 
 def the_first_nodes_never_become() -> None:
-    """Neither the first node nor a joiner of a new service is waited for for ever."""
+    """The operator does not wait indefinitely for the first node or a joiner of a new service."""
     for state in (PodState.ATTACHING, PodState.CREATING, PodState.STAGED):
         history = History(3)
         history.cluster.sticks += [state] * 2
@@ -1138,7 +1139,7 @@ def the_first_nodes_never_become() -> None:
 
 
 def a_winner_is_rejected_and_its_end_is_never_reported() -> None:
-    """Who waits for it is told how to find out whether it still runs, and what to say where it does not."""
+    """The status explains how to check whether the winner still runs, and how to confirm that it does not."""
     history = opened(1, trusted=True)
     kill(history, *names(history))
     reconcile_until(history, lambda: chosen(history))
@@ -1148,7 +1149,7 @@ def a_winner_is_rejected_and_its_end_is_never_reported() -> None:
 
 
 def a_node_is_rejected_that_runs_on() -> None:
-    """Clients are not led to it any more, and how it is replaced is told."""
+    """Clients are no longer routed to the node, and the status explains how to replace it."""
     for nodes in (1, 3):
         history = opened(nodes, trusted=True)
         history.cluster.reject(names(history)[0], "Evicted", runs_on=True, reports="deleted")
@@ -1161,7 +1162,7 @@ def a_node_is_rejected_that_runs_on() -> None:
 
 
 def every_claim_is_deleted_in_use_and_two_nodes_die() -> None:
-    """Nothing is let go that would take its ledger along; once a person keeps the volumes, all is recovered."""
+    """No pod is released if that would destroy its ledger. The recovery completes once the volumes are retained."""
     history = opened()
     history.delete_claims(*history.cluster.claims, retained=False)
     history.settle()
@@ -1175,7 +1176,7 @@ def every_claim_is_deleted_in_use_and_two_nodes_die() -> None:
 
 
 def pods_are_deleted_that_hold_ledgers() -> None:
-    """Their claims are being deleted, too, and with them would go their volumes."""
+    """Their PVCs are also being deleted, so releasing the pods would destroy the volumes."""
     history = opened()
     history.delete_claims(*history.cluster.claims, retained=False)
     dead = names(history)[:2]
@@ -1188,7 +1189,7 @@ def pods_are_deleted_that_hold_ledgers() -> None:
 
 
 def pods_that_hold_ledgers_lose_their_labels() -> None:
-    """A pod uses its claim whatever its labels say, and the labels come back once nobody refuses that."""
+    """A pod uses its PVC regardless of its labels. The labels are restored when the API server allows it."""
     history = opened()
     history.refused = frozenset({fx.LabelPod})
     history.delete_claims(*history.cluster.claims, retained=False)
@@ -1208,7 +1209,7 @@ def pods_that_hold_ledgers_lose_their_labels() -> None:
 
 
 def a_volume_is_deleted_by_force_and_all_nodes_die() -> list[str]:
-    """Nobody waits for it: the others hold all that was committed."""
+    """The recovery does not wait for the deleted volume, because the others have every committed entry."""
     history = opened()
     [lost, *_] = history.cluster.claims.values()
     lost.lost = True
@@ -1224,7 +1225,7 @@ def a_volume_is_deleted_by_force_and_all_nodes_die() -> list[str]:
 
 
 def pods_lose_their_finalizers_and_are_deleted() -> None:
-    """They get them again, so that their ends are seen, and the loss of the quorum is proven."""
+    """The operator restores the finalizers, so it sees the terminations and proves the quorum loss."""
     history = opened()
     for pod in history.processes():
         pod.finalizer = False
@@ -1236,7 +1237,7 @@ def pods_lose_their_finalizers_and_are_deleted() -> None:
 
 
 def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
-    """Its volume is not read while it may run, and a person is told what says that it does not."""
+    """The volume is not read while the candidate may run. The status explains how to confirm its termination."""
     history = opened(1, trusted=True)
     history.cluster.sticks += [PodState.PULLING]
     kill(history)
@@ -1260,7 +1261,7 @@ def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
 
 
 def it_is_refused_to_end_the_losers() -> None:
-    """Who refuses it is to be asked; the machines have nothing to do with it."""
+    """The status points to the policy that refuses the deletion, and not to the hosts."""
     history = opened()
     history.refused = frozenset({fx.DeletePod})
     kill(history)
@@ -1276,7 +1277,7 @@ def it_is_refused_to_end_the_losers() -> None:
 
 
 def the_namespace_is_deleted_at_any_moment() -> None:
-    """Whatever the network waits for, that nothing comes of it is said."""
+    """The status reports the terminating namespace, whatever the network is waiting for."""
     for passes in (0, 2, 4, 14, None):
         history = opened() if passes is not None else History(3)
         kill(history)
@@ -1312,7 +1313,7 @@ def a_claim_is_deleted_in_the_middle_of_a_recovery() -> None:
 
 
 def a_claim_of_the_name_with_nothing_of_ours_is_put_in_place() -> None:
-    """Its volume is another, and it stays unused; the others do."""
+    """The new PVC has a different volume and stays unused. The other volumes are sufficient."""
     history = opened()
     [name, *_] = sorted(history.cluster.claims)
     history.delete_claims(name, retained=True)
@@ -1330,7 +1331,7 @@ def a_claim_of_the_name_with_nothing_of_ours_is_put_in_place() -> None:
 
 
 def recovered_once() -> tuple[History, NetworkStatus]:
-    """A network that has come through a recovery and was written to since, and its status from before."""
+    """Return a network with writes after one recovery, and its status from before that recovery."""
     history = opened()
     history.settle()
     before = history.status
@@ -1343,7 +1344,7 @@ def recovered_once() -> tuple[History, NetworkStatus]:
 
 
 def an_old_status_is_put_back_and_a_recovery_started() -> None:
-    """The nodes serve: they are kept as they are, and the word that was given for the old status is not good."""
+    """The serving nodes are kept, and the decision for the old status is refused."""
     history, before = recovered_once()
     running = set(names(history))
     history.put_back_this(before)
@@ -1357,7 +1358,7 @@ def an_old_status_is_put_back_and_a_recovery_started() -> None:
 
 
 def an_old_status_is_put_back_when_all_have_ended() -> None:
-    """The newest service that the volumes show is recovered, once a person says so."""
+    """The newest service on the volumes is recovered after an administrator's decision."""
     history, before = recovered_once()
     kill(history)
     history.pass_time(5)
@@ -1391,8 +1392,8 @@ def nodes_are_edited_out_of_the_status() -> None:
         commits(history)
 
 
-def stays_as_it_is(network: History, **fields: object) -> None:
-    """Somebody edits the status of a network that runs, and for a while its primary is not heard: no node is ended."""
+def check_status_edit_stops_no_node(network: History, **fields: object) -> None:
+    """Edit a running network's status while its primary is briefly unresponsive. Check that no node is stopped."""
     running, primary = set(names(network)), network.leader()
     assert primary is not None
     network.edit_status(**fields)
@@ -1405,7 +1406,7 @@ def stays_as_it_is(network: History, **fields: object) -> None:
 
 
 def an_adoption_that_is_over_is_put_back() -> None:
-    """While one goes on, a loss is proven as soon as no primary is seen."""
+    """During an adoption, the absence of a primary is enough to prove a quorum loss."""
     history = opened(trusted=True)
     kill(history)
     history.pass_time(5)
@@ -1416,33 +1417,33 @@ def an_adoption_that_is_over_is_put_back() -> None:
     adopted = history.status.adopted
     history.see_to_the_end(decides=True)
     commits(history, 3)
-    stays_as_it_is(history, adopted=adopted)
+    check_status_edit_stops_no_node(history, adopted=adopted)
 
 
 def a_start_that_is_over_is_put_back() -> None:
-    """The decision is on record still, and it was to end all nodes once."""
+    """The Start decision is still recorded, but it may stop the nodes only once."""
     history = opened()
     history.start_recovery()
     reconcile_until(history, lambda: history.status.start is not None)
     start = history.status.start
     history.see_to_the_end()
     commits(history, 3)
-    stays_as_it_is(history, start=start)
-    stays_as_it_is(history, start=start, history=[])
+    check_status_edit_stops_no_node(history, start=start)
+    check_status_edit_stops_no_node(history, start=start, history=[])
 
 
 def a_node_is_given_another_id() -> None:
-    """Whoever answers there is no impostor: its service knows it, or its claim does."""
+    """The responding node is not an impostor, because its service or its PVC confirms its ID."""
     for nodes in (1, 3):
         history = opened(nodes, trusted=True)
         history.settle()
         first, *others = history.status.nodes
-        stays_as_it_is(history, nodes=[first.model_copy(update={"node_id": "f" * 64}), *others])
+        check_status_edit_stops_no_node(history, nodes=[first.model_copy(update={"node_id": "f" * 64}), *others])
         assert history.status.nodes[0].node_id == first.node_id
 
 
 def a_configuration_of_before_is_put_back_and_all_end() -> None:
-    """None of its nodes is known any more, and so no end of a node could ever prove the loss."""
+    """None of the old configuration's nodes has a record, so no termination could prove the quorum loss."""
     for configuration in (None, "empty"):
         history, before = recovered_once()
         known = before.configuration
@@ -1457,7 +1458,7 @@ def a_configuration_of_before_is_put_back_and_all_end() -> None:
 
 
 def candidates_are_edited_out_of_an_attempt() -> None:
-    """The one that was chosen is needed to know what holds the ledger of the service once that is open."""
+    """The operator needs the winning candidate's record to locate the ledger after the service opens."""
     history = opened()
     kill(history, *names(history)[:2])
     reconcile_until(history, lambda: chosen(history))
@@ -1470,7 +1471,7 @@ def candidates_are_edited_out_of_an_attempt() -> None:
 
 
 def kubelets_register_their_machines_again() -> None:
-    """Somebody deletes Kubernetes Nodes, which are there again at once; what runs there is not heard meanwhile."""
+    """Kubernetes Nodes are deleted and immediately registered again, while their CCF nodes are unresponsive."""
     history = opened(trusted=True)
     running = names(history)
     silent = [pod for pod in history.processes() if pod.name != running[-1]]
@@ -1487,7 +1488,7 @@ def kubelets_register_their_machines_again() -> None:
 
 
 def a_late_pod_is_no_sign_of_an_old_status() -> None:
-    """An operator that was held up creates a node that is forgotten: it says itself that it is outside."""
+    """A delayed request creates a node that has no record. The node reports that it is outside the service."""
     history = opened()
     kill(history, *names(history)[:2])
     history.reconcile(stop_after=0)
@@ -1498,14 +1499,14 @@ def a_late_pod_is_no_sign_of_an_old_status() -> None:
 
 
 def a_new_node_lags_while_nodes_are_replaced() -> None:
-    """No other is replaced before it has caught up."""
+    """No other node is replaced until the new node has caught up."""
     history = opened()
     history.correct_image(IMAGES[1])
     reconcile_until(history, lambda: history.asks(ActionKind.TRUST_OR_REMOVE_NODES))
     [newcomer] = [pod for pod in history.processes() if pod.image == IMAGES[1]]
     leader, process = history.leader(), history.process(newcomer.name)
     assert leader is not None
-    process.gets = len(leader.log) + 1  # it hears that it is trusted, and no more
+    process.gets = len(leader.log) + 1  # It receives the entry that trusts it, and no later entries.
     for _ in range(40):
         history.trust_and_remove()
         commits(history)

@@ -1,4 +1,4 @@
-"""How histories are searched."""
+"""The Hypothesis settings for random histories."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What people are told, in every status there is."""
+"""Invariants for the messages and advice in every status."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ccf_operator.domain.presentation.reasons import MEANINGS
 from unit.simulation.kubernetes_model import Violation
 
 _ENDS = ("kubectl taint", "delete pod", "delete ccf", "out-of-service", '"Start"')
-"""What ends a node, or has one ended: not to be said by an operator that is cut off itself."""
+"""Commands that stop a node. An operator that is isolated must not advise them."""
 _ENDING = (ActionKind.END_NODES, ActionKind.RELEASE_MACHINES, ActionKind.RECREATE_NETWORK)
 _OF_MEMBERS = (
     ActionKind.OPEN_SERVICE,
@@ -25,10 +25,10 @@ _OF_MEMBERS = (
 _DOCUMENTED = {(phase, meaning.reason.value) for meaning in MEANINGS for phase in meaning.phases}
 
 
-def assert_told(status: NetworkStatus) -> None:
-    """What holds of every status: its reason is documented, and whoever must act is told what to do.
+def assert_status_is_actionable(status: NetworkStatus) -> None:
+    """Check that the status has a documented reason, and a next step whenever action is required.
 
-    Programs are told the same as people.
+    The machine-readable fields must agree with the text.
     """
     assert (status.phase, status.reason) in _DOCUMENTED
     said = {condition.type: condition.status for condition in status.conditions}
@@ -36,7 +36,7 @@ def assert_told(status: NetworkStatus) -> None:
     assert said["Stalled"] == "False" or status.next_step
     required = status.required_action
     assert required is None or status.next_step
-    if required is not None and required.kind is not ActionKind.TRUST_OR_REMOVE_NODES:  # which may be asked of either
+    if required is not None and required.kind is not ActionKind.TRUST_OR_REMOVE_NODES:  # Either actor can do this.
         assert (required.actor is Actor.MEMBERS) == (required.kind in _OF_MEMBERS), required
     if required is not None and required.kind is ActionKind.DECIDE:
         assert required.command is not None
@@ -46,13 +46,13 @@ def assert_told(status: NetworkStatus) -> None:
         assert not any(words in status.next_step for words in _ENDS), status.next_step
 
 
-def assert_refusals_are_told(observation: Observation, status: NetworkStatus) -> None:
-    """What the API server refuses is said in its words, and nothing is called lost for it meanwhile."""
+def assert_refusals_are_reported(observation: Observation, status: NetworkStatus) -> None:
+    """Check that each API server refusal is reported with its reason, and that no volume is abandoned because of it."""
     told = {(one.object, one.reason) for one in status.obstacles}
     for one in observation.refusals:
         if len(status.obstacles) < KEPT and (one.about, one.reason) not in told:
             raise Violation(f"{one.about} is refused, and nobody is told")
-    # One whose pod is there waits for a machine, whatever else of it is refused.
+    # If the pod exists, the node is waiting for a host, even if another request for it is refused.
     refused = {
         one.effect.node for one in observation.refusals if isinstance(one.effect, CreateNode)
     } - observation.pods.keys()
@@ -70,11 +70,11 @@ def assert_refusals_are_told(observation: Observation, status: NetworkStatus) ->
     for candidate in attempt.candidates:
         claim = observation.claims.get(candidate.volume)
         if candidate.volume not in waiting or claim is None or claim.deleting:
-            continue  # no pod is ever placed on a claim that goes, refused or not
+            continue  # No pod is ever scheduled on a PVC that is being deleted.
         if candidate.result is CandidateResult.EXCLUDED:
-            continue  # a person has left it out
+            continue  # An administrator excluded the volume.
         if candidate.volume in returned:
-            continue  # its old node has come back, and no pod may start beside that, refused or not
+            continue  # The volume's old node has returned, so no candidate may start on it.
         given_up = (
             candidate.result is CandidateResult.UNREACHABLE and candidate.retry_at is None and attempt.possible_loss
         )

@@ -1,4 +1,4 @@
-"""The operator may die between any two effects, and another start from the status alone: every such place is tried."""
+"""The operator can crash between any two effects and restart from the status alone. Each crash point is tested."""
 
 from __future__ import annotations
 
@@ -76,13 +76,13 @@ def the_opening_is_lost_with_the_winner(history: History) -> None:
 
 @dataclass(frozen=True)
 class Case:
-    """What happens to a network, and what its status counts at the end wherever the operator has died."""
+    """A history, and the final counts that its status must have for any crash point."""
 
     start: Callable[[], History]
     course: Callable[[History], None]
     recoveries: int
     attempts: int | None
-    """None where it depends on how far the operator had come."""
+    """None if the count depends on the crash point."""
 
     def __str__(self) -> str:
         return f"{self.start.__name__}-{self.course.__name__}"
@@ -114,8 +114,8 @@ CASES = [
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("case", CASES, ids=str)
-def test_it_dies_after_every_effect(case: Case) -> None:
-    """What it had under way comes to nothing, or every other time to effect while its successor looks."""
+def test_network_recovers_after_an_operator_crash_at_any_effect(case: Case) -> None:
+    """The pending effects are lost or, in every second run, applied during the next operator's reconcile."""
     start = case.start()
     for number in count():
         history = copy.deepcopy(start)
@@ -129,7 +129,9 @@ def test_it_dies_after_every_effect(case: Case) -> None:
 
 @settings(SEARCH, max_examples=SEARCH.max_examples // 5 + 1)
 @given(st.sampled_from(CASES), st.lists(st.integers(0, 4), min_size=2, max_size=25), st.booleans())
-def test_one_operator_dies_after_the_other(case: Case, effects_done: list[int], leaves_late: bool) -> None:
+def test_network_recovers_after_repeated_operator_crashes(
+    case: Case, effects_done: list[int], leaves_late: bool
+) -> None:
     history = case.start()
     history.leaves_late = leaves_late
     case.course(history)

@@ -1,4 +1,4 @@
-"""Machines are drained: a node goes once another is in its place, and no drain waits for ever."""
+"""A drained node is replaced before it is evicted, and no drain waits indefinitely."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ def trusted_and_alive(history: GovernedHistory) -> int:
 
 
 def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
-    """Evict what runs on a machine, until nothing does; how long it took.
+    """Evict all pods of a host, and return how long that took.
 
-    Clients write all the time, and at least so many nodes are trusted and alive.
+    Clients write throughout, and the number of trusted, running nodes must never fall below `least`.
     """
     began = history.now
     history.cluster.machines[machine].cordoned = True
-    history.reconcile()  # who evicts before the operator has seen the mark may have one node of three
+    history.reconcile()  # Until the operator sees the cordon, one node of three can be evicted.
     for _ in range(200):
         pods = [pod for pod in history.cluster.pods.values() if pod.machine == machine]
         if not pods:
@@ -41,7 +41,7 @@ def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 5])
-def test_machine_after_machine_is_drained_and_no_node_is_ever_missing(nodes: int) -> None:
+def test_draining_each_host_in_turn_never_reduces_the_number_of_nodes(nodes: int) -> None:
     history = opened(nodes)
     before = set(names(history))
     for machine in [history.cluster.pods[name].machine for name in before]:
@@ -53,7 +53,7 @@ def test_machine_after_machine_is_drained_and_no_node_is_ever_missing(nodes: int
     assert history.status.recoveries == 0
 
 
-def test_where_no_machine_is_left_one_node_goes_after_a_while_and_no_second() -> None:
+def test_only_one_node_is_evicted_after_a_delay_when_all_hosts_are_cordoned() -> None:
     history = opened(3)
     for machine in history.cluster.machines.values():
         machine.cordoned = True
@@ -70,7 +70,7 @@ def test_where_no_machine_is_left_one_node_goes_after_a_while_and_no_second() ->
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
-def test_after_a_rollout_has_failed_a_drained_node_is_still_replaced_first(nodes: int) -> None:
+def test_drained_node_is_replaced_before_eviction_after_a_failed_rollout(nodes: int) -> None:
     history = opened(nodes)
     history.correct_image(CRASHING_IMAGE)
     while history.status.reason != "RolloutStopped":
@@ -81,7 +81,7 @@ def test_after_a_rollout_has_failed_a_drained_node_is_still_replaced_first(nodes
     assert history.status.recoveries == 0
 
 
-def test_no_drain_waits_for_ever_for_an_image_that_cannot_be_pulled() -> None:
+def test_drain_finishes_when_the_new_image_cannot_be_pulled() -> None:
     history = opened(3)
     history.correct_image(BROKEN_IMAGE)
     assert drain(history, history.cluster.pods[names(history)[0]].machine or "", least=2) < timedelta(minutes=5)

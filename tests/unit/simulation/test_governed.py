@@ -1,4 +1,4 @@
-"""An operator with a member of its own, through whatever happens: the network becomes whole without a person."""
+"""With an operator member, a network becomes healthy after faults without an administrator."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from unit.simulation.search import SEARCH
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
 
-def settled_after(history: GovernedHistory, passes: int = 40) -> None:
-    """As many passes as a replacement takes, with the pauses between."""
+def reconcile_repeatedly(history: GovernedHistory, passes: int = 40) -> None:
+    """Run enough reconciles, with their delays, to complete a replacement."""
     for _ in range(passes):
         history.reconcile()
 
 
-def test_a_lost_minority_is_replaced_though_every_operator_dies_of_its_first_effect() -> None:
+def test_failed_node_is_replaced_despite_repeated_operator_crashes() -> None:
     history = opened()
     [*_, victim] = names(history)
     kill(history, victim)
@@ -39,22 +39,22 @@ def test_a_lost_minority_is_replaced_though_every_operator_dies_of_its_first_eff
     ends_whole(history)
 
 
-def test_two_of_five_are_replaced_at_once() -> None:
+def test_two_failed_nodes_of_five_are_replaced_without_a_recovery() -> None:
     history = opened(5)
     kill(history, *names(history)[-2:])
-    settled_after(history)
+    reconcile_repeatedly(history)
     assert history.is_whole()
     assert history.status.recoveries == 0
     ends_whole(history)
 
 
-def test_members_vote_once_for_a_replacement_that_the_constitution_leaves_to_them() -> None:
+def test_replacement_needs_one_vote_when_the_constitution_requires_votes() -> None:
     history = opened(alone=False)
     kill(history, names(history)[-1])
-    settled_after(history)
+    reconcile_repeatedly(history)
     assert history.asks(ActionKind.VOTE_ON_PROPOSAL)
     history.trust_and_remove()
-    settled_after(history)
+    reconcile_repeatedly(history)
     assert history.is_whole()
     assert not history.consortium.open
     ends_whole(history)
@@ -65,13 +65,13 @@ def test_the_number_of_nodes_follows_the_spec(nodes: int) -> None:
     history = opened()
     history.spec = history.spec.model_copy(update={"nodes": nodes})
     history.generation += 1
-    settled_after(history, 80)
+    reconcile_repeatedly(history, 80)
     assert history.is_whole(), (history.status.phase, history.status.message)
     assert len(names(history)) == nodes
     ends_whole(history)
 
 
-def test_a_recovered_service_is_opened_by_what_the_operator_proposes() -> None:
+def test_recovered_service_is_opened_with_one_operator_proposal() -> None:
     history = opened()
     kill(history, *names(history)[:2])
     ends_whole(history)
@@ -112,17 +112,17 @@ def test_a_recovered_service_is_opened_by_what_the_operator_proposes() -> None:
     alone=True,
 )
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4, 5]), alone=st.booleans())
-def test_whatever_happens_it_becomes_whole(sequence: list[Event], nodes: int, alone: bool) -> None:
+def test_network_becomes_healthy_after_random_faults(sequence: list[Event], nodes: int, alone: bool) -> None:
     history = opened(nodes, alone=alone)
     happen(history, sequence)
     history.see_to_the_end()
-    if history.must_be_asked():
+    if history.needs_approval():
         history.see_to_the_end(decides=True)
     ends_whole(history)
 
 
 def _one_of_three_lags(*, seconds: float) -> GovernedHistory:
-    """The second node does not get the last write; so many seconds and a pass later the spec wants two nodes."""
+    """The second node misses the last write. After `seconds` and one reconcile, the spec is scaled to two nodes."""
     history = opened(3)
     first, slow, last = names(history)
     history.process(slow).slow = True
@@ -134,27 +134,27 @@ def _one_of_three_lags(*, seconds: float) -> GovernedHistory:
     return history
 
 
-def test_a_node_may_go_while_the_last_write_is_on_its_way_to_another() -> None:
+def test_scale_down_proceeds_while_the_last_write_is_still_replicating() -> None:
     history = _one_of_three_lags(seconds=0)
     [*_, last] = names(history)
     history.reconcile()
     assert history.process(last).node_id not in history.trusted()
 
 
-def test_the_node_goes_that_has_fallen_behind() -> None:
+def test_scale_down_removes_the_lagging_node() -> None:
     history = _one_of_three_lags(seconds=10)
     _, slow, _ = names(history)
     history.reconcile()
     assert history.process(slow).node_id not in history.trusted()
 
 
-def _whoever_lags(now: Membership, joiners: list[str], surplus: list[str], wanted: int) -> NodeChange:
+def _ignore_lag(now: Membership, joiners: list[str], surplus: list[str], wanted: int) -> NodeChange:
     return reconfiguration.next_change(replace(now, behind=frozenset()), joiners, surplus, wanted)
 
 
-def test_the_check_of_the_quorum_bites_where_a_node_has_fallen_behind(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_quorum_invariant_catches_a_change_that_ignores_a_lagging_node(monkeypatch: pytest.MonkeyPatch) -> None:
     history = _one_of_three_lags(seconds=10)
-    monkeypatch.setattr(proposals, "next_change", _whoever_lags)
+    monkeypatch.setattr(proposals, "next_change", _ignore_lag)
     with pytest.raises(Violation, match="no quorum"):
         history.reconcile()
 
@@ -170,10 +170,10 @@ def _the_dead_later(now: Membership, joiners: list[str], surplus: list[str], wan
 
 
 @pytest.mark.parametrize("broken", [_all_at_once, _the_dead_later])
-def test_the_check_of_the_quorum_bites(broken: object, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_quorum_invariant_catches_trusting_too_many_joiners(broken: object, monkeypatch: pytest.MonkeyPatch) -> None:
     history = opened(3)
     kill(history, names(history)[-1])
     monkeypatch.setattr(proposals, "next_change", broken)
     history.spec = history.spec.model_copy(update={"nodes": 7})
     with pytest.raises(Violation, match="no quorum"):
-        settled_after(history, 80)
+        reconcile_repeatedly(history, 80)

@@ -1,7 +1,7 @@
-"""Random histories of a network: what must hold does at every moment, and what can recover does.
+"""Random histories of a network. The invariants always hold, and a recoverable network recovers.
 
-CCF_HISTORIES is how many of each kind are searched. They are the same each time, but others each time with CCF_SOAK,
-which `make soak` sets.
+CCF_HISTORIES sets the number of histories of each kind. They are the same in each run unless CCF_SOAK is set, as in
+`make soak`.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _LAST_PVC_GOES = ("delete claim", ("reject", 0, 2), "torn pass", "take finalizer
 @example(sequence=event_sequence("torn pass", "write", "pass", "freeze", *["pass"] * 4, ("reject", 0, 6)), nodes=1)
 @example(sequence=event_sequence(*["pass"] * 8, ("fill", 0, 1), "pass", "pass", "torn pass"), nodes=3)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
-def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Event], nodes: int) -> None:
+def test_network_recovers_from_harmless_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes, trusted=True)
     history.ccf.always_reports_state = nodes % 2 == 0  # Some histories run on a release before 7.0.12.
     _check_that_it_recovers(history, sequence)
@@ -50,7 +50,7 @@ def test_what_can_recover_does_and_nothing_committed_is_lost(sequence: list[Even
 
 @pytest.mark.parametrize("said", range(4), ids=["tainted", "deleted", "tainted, pods linger", "deleted, pods linger"])
 @pytest.mark.parametrize("back", range(3), ids=["still given up", "taken back", "with its kubelet"])
-def test_a_candidate_that_was_wrongly_said_to_be_gone_is_heard_while_members_are_asked(said: int, back: int) -> None:
+def test_network_recovers_when_a_candidate_declared_lost_returns_while_awaiting_members(said: int, back: int) -> None:
     history = opened(2, trusted=True)
     happen(history, event_sequence("pass", "pass", "kill", "nodes", "pass", "pass", "pass"))
     happen(history, event_sequence(("believed gone", 1, said), ("pass", 1, 0)))
@@ -71,7 +71,7 @@ def test_a_candidate_that_was_wrongly_said_to_be_gone_is_heard_while_members_are
     driver_works=False,
 )
 @given(sequence=events(*HARMLESS), driver_works=st.booleans())
-def test_volume_snapshots_before_a_recovery_lose_no_service(sequence: list[Event], driver_works: bool) -> None:
+def test_network_recovers_with_volume_snapshots_enabled(sequence: list[Event], driver_works: bool) -> None:
     history = opened(3, trusted=True)
     history.snapshots_become_ready, history.ccf.always_reports_state = driver_works, True
     policy = "Required" if driver_works else "BestEffort"
@@ -83,7 +83,7 @@ def test_volume_snapshots_before_a_recovery_lose_no_service(sequence: list[Event
 
 @SEARCH
 @given(sequence=events(*HARMLESS), refused=st.booleans())
-def test_comparers_lose_no_service(sequence: list[Event], refused: bool) -> None:
+def test_network_recovers_whether_comparers_run_or_are_refused(sequence: list[Event], refused: bool) -> None:
     history = opened(3, trusted=True)
     history.cluster.has_long_ledgers, history.refused = True, frozenset({CompareLedger} if refused else ())
     _check_that_it_recovers(history, sequence)
@@ -92,7 +92,7 @@ def test_comparers_lose_no_service(sequence: list[Event], refused: bool) -> None
 def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
     happen(history, sequence)
     history.see_to_the_end()
-    if history.must_be_asked():
+    if history.needs_approval():
         history.see_to_the_end(decides=True)
     check_whole(history)
 
@@ -113,11 +113,11 @@ def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
 )
 @example(sequence=event_sequence("stuck", ("nodes", 0, 2), "pass", ("reject", 1, 0), "torn pass"), nodes=1)
 @given(sequence=events(*UNDECIDED), nodes=st.sampled_from([1, 3, 3]))
-def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event], nodes: int) -> None:
+def test_network_recovers_or_blocks_with_a_next_step_when_data_may_be_lost(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
     happen(history, sequence)
     history.see_to_the_end()
-    waits = history.status.phase is Phase.BLOCKED or _forgot_ends(history, sequence)
+    waits = history.status.phase is Phase.BLOCKED or _lost_termination_proof(history, sequence)
     if waits:
         powered_off = any(event.kind in ("power", "torn pass", "believed gone", "reject", *LOSSY) for event in sequence)
         assert powered_off, (history.status.reason, history.status.message)
@@ -170,9 +170,7 @@ def test_where_something_may_be_missing_a_person_is_asked(sequence: list[Event],
     nodes=1,
 )
 @given(sequence=events(*HAPPENS), nodes=st.sampled_from([1, 3, 3]))
-def test_what_a_person_decides_is_done_once_and_no_more_is_lost_than_was_told(
-    sequence: list[Event], nodes: int
-) -> None:
+def test_administrator_decisions_lose_only_the_reported_data(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
     service = history.status.service.public_key
     happen(history, sequence)
@@ -180,7 +178,7 @@ def test_what_a_person_decides_is_done_once_and_no_more_is_lost_than_was_told(
     nothing_is_left = not history.cluster.claims and bool(history.status.next_step)
     if any(
         event.kind in ("lose claim", *TAKEN_AWAY) for event in sequence
-    ):  # whoever is told to begin again finds no ledger
+    ):  # The advice to start again is correct only if no ledger remains.
         nothing_is_left |= not is_left(history, str(service))
     if history.status.reason not in ("NothingRecovered", "StartFailed", "LostBeforeOpen") and not nothing_is_left:
         assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
@@ -190,7 +188,7 @@ def test_what_a_person_decides_is_done_once_and_no_more_is_lost_than_was_told(
 
 @SEARCH
 @given(sequence=events(*PUT_BACK, *PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time"))
-def test_an_old_or_edited_status_loses_nothing_and_its_command_is_told(sequence: list[Event]) -> None:
+def test_old_or_edited_status_ends_without_data_loss_or_with_a_next_step(sequence: list[Event]) -> None:
     history = opened(3)
     happen(history, sequence)
     history.see_to_the_end(decides=True)
@@ -201,7 +199,7 @@ def test_an_old_or_edited_status_loses_nothing_and_its_command_is_told(sequence:
 
 
 @pytest.mark.parametrize("unseen", [1, 2])
-def test_a_joiner_whose_target_has_ended_is_named_beside_nodes_that_may_have_run_unseen(unseen: int) -> None:
+def test_status_advises_deleting_a_joiner_without_a_target_when_other_nodes_may_have_run_unseen(unseen: int) -> None:
     history = opened(1)
     rejected = [("reject", 1, 0)] * unseen
     happen(history, event_sequence(*["stuck"] * unseen, ("nodes", 0, 1 + unseen), "pass", *rejected, "torn pass"))
@@ -215,12 +213,12 @@ def test_a_joiner_whose_target_has_ended_is_named_beside_nodes_that_may_have_run
 
 
 HOLDING = tuple(kind for kind in PLATFORM if kind != "take finalizer")
-"""What leaves the operator a pass to keep a pod that holds a claim."""
+"""The platform events that leave the operator a reconcile in which to keep a pod that protects a PVC."""
 
 
 @SEARCH
 @given(sequence=events(*TAKEN_AWAY, *HOLDING, "pass", "passes", "write", "kill", "accept", "shares", "time", "decide"))
-def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequence: list[Event]) -> None:
+def test_deleting_pvcs_in_use_destroys_no_ledger(sequence: list[Event]) -> None:
     history = opened(3)
     happen(history, sequence)
     history.see_to_the_end(decides=True)
@@ -384,7 +382,7 @@ def test_claims_deleted_in_use_take_no_ledger_along_and_the_command_is_told(sequ
         "a loser whose pod is gone, and of which no machine is known",
     ],
 )
-def test_what_a_search_has_found_has_a_command(nodes: int, sequence: list[tuple[str, int, int]]) -> None:
+def test_regression_history_ends_healthy_or_with_a_next_step(nodes: int, sequence: list[tuple[str, int, int]]) -> None:
     history = opened(nodes)
     happen(history, [Event(*it) for it in sequence])
     history.see_to_the_end(decides=True)
@@ -422,15 +420,15 @@ def test_what_a_search_has_found_has_a_command(nodes: int, sequence: list[tuple[
     sequence=events(*PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time", "trust", "cut", "late"),
     nodes=st.sampled_from([1, 3, 3]),
 )
-def test_what_platforms_do_loses_nothing_and_sticks_nowhere(sequence: list[Event], nodes: int) -> None:
+def test_network_recovers_from_platform_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes, trusted=True)
     happen(history, sequence)
     history.see_to_the_end()
-    if history.must_be_asked():
+    if history.needs_approval():
         history.see_to_the_end(decides=True)
     check_whole(history)
 
 
-def _forgot_ends(history: History, sequence: list[Event]) -> bool:
-    """Whether a node's proven end went with a status that was lost: then a person starts the recovery."""
+def _lost_termination_proof(history: History, sequence: list[Event]) -> bool:
+    """Return whether proof of termination was lost with the status, so that the recovery needs a manual start."""
     return history.status.reason == "QuorumSuspected" and any(event.kind in MISLED for event in sequence)

@@ -1,4 +1,4 @@
-"""Networks whose spec does not say which version of CCF the image holds."""
+"""Networks whose spec does not set the CCF version of the image."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from unit.simulation.scenarios import check_whole, ends_whole, kill, opened, rec
 
 
 def open_and_check(history: History) -> None:
-    """The network opens, its nodes are made for the version in the image, and nothing is left of the question."""
+    """Open the network. Check that its nodes use the image's CCF version and that no probe pod remains."""
     history.settle()
     history.open()
     history.see_to_the_end()
@@ -22,7 +22,7 @@ def open_and_check(history: History) -> None:
     assert [(one.image, one.version) for one in history.status.images] == [("ccf:7", "7.0.0-dev5")]
 
 
-def test_an_image_is_asked_once_before_the_first_node() -> None:
+def test_image_is_probed_once_before_the_first_node() -> None:
     history = History(ccfVersion=None)
     history.reconcile()
     assert (history.status.reason, history.status.nodes) == (Reason.PROBING_IMAGE, [])
@@ -30,7 +30,7 @@ def test_an_image_is_asked_once_before_the_first_node() -> None:
     assert history.cluster.probes.made == 1
 
 
-def test_an_image_that_cannot_be_pulled_is_named_until_it_is_corrected() -> None:
+def test_image_pull_failure_is_reported_until_the_image_is_corrected() -> None:
     history = History(ccfVersion=None, image="mistyped")
     history.settle()
     assert (history.status.phase, history.status.reason) == (Phase.CREATING, Reason.PROBING_IMAGE)
@@ -43,7 +43,7 @@ def test_an_image_that_cannot_be_pulled_is_named_until_it_is_corrected() -> None
     open_and_check(history)
 
 
-def test_a_probe_that_somebody_deletes_is_made_again() -> None:
+def test_deleted_probe_pod_is_recreated() -> None:
     history = History(ccfVersion=None)
     for _ in range(3):
         history.reconcile()
@@ -51,7 +51,7 @@ def test_a_probe_that_somebody_deletes_is_made_again() -> None:
     open_and_check(history)
 
 
-def test_the_operator_dies_after_each_effect_of_a_creation() -> None:
+def test_network_is_created_after_an_operator_crash_at_any_effect() -> None:
     for number in count():
         history = History(ccfVersion=None)
         history.dies_after, history.leaves_late = number, number % 2 == 1
@@ -61,7 +61,7 @@ def test_the_operator_dies_after_each_effect_of_a_creation() -> None:
     assert number > 10, "so many effects have an end of the operator after them"
 
 
-def test_a_network_of_an_operator_that_asked_no_image_recovers_without_a_question() -> None:
+def test_network_from_an_operator_without_image_probes_recovers_without_a_probe() -> None:
     history = opened()
     history.spec = history.spec.model_copy(update={"ccf_version": None})
     for record in history.status.nodes:
@@ -72,7 +72,7 @@ def test_a_network_of_an_operator_that_asked_no_image_recovers_without_a_questio
     assert history.cluster.probes.made == 0
 
 
-def test_a_recovery_with_an_image_that_nobody_has_run_asks_it_first_where_the_one_of_before_is_gone() -> None:
+def test_recovery_probes_a_new_image_before_using_it_when_the_previous_image_is_gone() -> None:
     history = opened()
     history.cluster.spoiled[IMAGES[0]] = "gone"
     history.cluster.probes.answers[IMAGES[1]] = "CCF host: ccf-7.0.1"

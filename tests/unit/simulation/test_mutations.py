@@ -1,7 +1,7 @@
-"""The checks bite: an engine that breaks a rule is caught, rule by rule.
+"""Mutation tests: for each recovery rule, the tests catch an operator that breaks it.
 
-Most rules are the decisions', and a scenario of the simulation shows the breach. What is held by how objects are
-rendered, by `stage` and by the connections to nodes is shown by the tests of these.
+Most rules apply to decisions, and a simulation scenario detects the violation. The rules for rendered objects, `stage`
+and node connections are covered by the unit tests of those components.
 """
 
 from __future__ import annotations
@@ -59,12 +59,12 @@ from unit.simulation.invariants import rules_checked
 PACKAGE = "ccf_operator"
 RULES_PAGE = Path(__file__).parents[3] / "docs" / "development" / "recovery-rules.md"
 NOT_RAISED = pytest.fail.Exception
-"""What a test fails with that expects an exception."""
+"""The failure of a test whose expected exception is not raised."""
 
 
 @dataclass(frozen=True)
 class UnitTest:
-    """A test below `tests/unit`, named as text: it is run as pytest runs it, and nothing else of its module is used."""
+    """A test in `tests/unit`, given by name. It is called as pytest would, and nothing else in its module is used."""
 
     module: str
     name: str
@@ -78,9 +78,9 @@ class UnitTest:
 
 @dataclass(frozen=True)
 class Mutation:
-    """An operator with `target` (below its package) replaced breaks `rule`, in the way `how` says; `shown_by` fails.
+    """Replacing `target` with `by` breaks `rule` as `how` describes, and makes `shown_by` fail.
 
-    The target may be named where it is defined or where it is imported: it is replaced everywhere.
+    `target` is relative to the operator's package. It can name the definition or an import, and is replaced everywhere.
     """
 
     rule: int
@@ -1802,23 +1802,26 @@ MUTATIONS = (
 )
 
 
-def test_what_is_broken_has_a_public_name() -> None:
+def test_every_mutation_target_is_a_public_name() -> None:
     assert [mutation.target for mutation in MUTATIONS if re.search(r"\._[a-z]", mutation.target)] == []
 
 
-def test_every_rule_is_broken_at_least_once_and_checked() -> None:
+def test_every_rule_has_a_mutation() -> None:
     assert {mutation.rule for mutation in MUTATIONS} == RULES
 
 
-def test_every_rule_of_decisions_is_checked_in_every_history() -> None:
-    """Rule 3 is checked by the model of Kubernetes, when a candidate starts; 19 to 21 are no decisions'; for 23
-    somebody must have made nodes that fail; for 24 to 27 the model would need ledgers that are long; 28 has its
-    own histories, with faulty endpoints, 29 has its own, with zones, and 32 has its own, with foreign nodes."""
+def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
+    """Some rules have no invariant that runs in every history.
+
+    The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
+    failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
+    endpoints, zones and foreign nodes.
+    """
     assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32} == RULES
 
 
-def test_there_is_no_way_to_delete_a_volume() -> None:
-    """Rule 16: of all that the operator may do to the world, nothing takes a claim away."""
+def test_no_effect_deletes_a_volume() -> None:
+    """Rule 16: the operator has no effect that deletes a PVC."""
     destroying = {kind.__name__ for kind in get_args(effects.Effect) if kind.__name__.startswith(("Delete", "Remove"))}
     assert destroying == {
         "DeletePod",

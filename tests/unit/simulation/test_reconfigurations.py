@@ -76,7 +76,7 @@ def recovers_unaided(history: History) -> None:
     assert (history.status.recoveries, history.decisions) == (1, [])
 
 
-def test_a_third_node_dies_while_two_joiners_wait() -> None:
+def test_network_recovers_when_a_third_node_dies_while_two_joiners_wait() -> None:
     history = waiting_joiners()
     kill(history, backups(history)[0].pod)
     recovers_unaided(history)
@@ -84,7 +84,7 @@ def test_a_third_node_dies_while_two_joiners_wait() -> None:
 
 @pytest.mark.parametrize("nodes", [3, 5])
 @pytest.mark.parametrize("joiner_state", ["has the ledger", "has its beginning", "has no ledger", "is pending"])
-def test_the_vote_arrives_after_the_quorum_is_lost(nodes: int, joiner_state: str) -> None:
+def test_network_recovers_when_the_vote_arrives_after_the_quorum_is_lost(nodes: int, joiner_state: str) -> None:
     history = waiting_joiners(nodes)
     for joiner in joiners(history):
         joiner.gets = 2 if joiner_state == "has its beginning" else joiner.gets
@@ -94,7 +94,7 @@ def test_the_vote_arrives_after_the_quorum_is_lost(nodes: int, joiner_state: str
     recovers_unaided(history)
 
 
-def test_a_joiner_dies_and_leaves_the_new_configuration_without_a_majority() -> None:
+def test_network_recovers_when_a_dead_joiner_leaves_the_new_configuration_without_a_majority() -> None:
     history = opened(1)
     history.spec = history.spec.model_copy(update={"nodes": 2})
     history.generation += 1
@@ -138,13 +138,13 @@ def test_one_older_node_can_still_discard_an_unsigned_vote() -> None:
     assert history.status.recoveries == 0
 
 
-def test_the_vote_commits_and_no_survivor_learns_of_it() -> None:
+def test_network_recovers_when_no_survivor_learns_that_the_vote_committed() -> None:
     history = waiting_joiners()
     commit_unnoticed(history, backups(history) + joiners(history))
     recovers_unaided(history)
 
 
-def test_a_silent_node_may_know_that_the_vote_has_committed() -> None:
+def test_no_recovery_starts_while_an_unresponsive_node_may_know_that_the_vote_committed() -> None:
     history = waiting_joiners()
     informed, other = joiners(history)
     commit_unnoticed(history, [*backups(history), other])
@@ -157,7 +157,7 @@ def test_a_silent_node_may_know_that_the_vote_has_committed() -> None:
     assert history.status.recoveries == 0
 
 
-def test_a_partitioned_joiner_knows_that_the_vote_has_committed() -> None:
+def test_no_recovery_starts_while_a_partitioned_joiner_knows_that_the_vote_committed() -> None:
     history = waiting_joiners()
     informed, other = joiners(history)
     commit_unnoticed(history, [*backups(history), other])
@@ -169,7 +169,7 @@ def test_a_partitioned_joiner_knows_that_the_vote_has_committed() -> None:
     assert history.status.recoveries == 0
 
 
-def test_news_of_the_commit_arrives_after_the_primary_has_terminated() -> None:
+def test_no_recovery_starts_when_a_survivor_learns_of_the_commit_after_the_primary_terminates() -> None:
     history = waiting_joiners()
     survivors = backups(history) + joiners(history)
     commit_unnoticed(history, survivors)
@@ -252,7 +252,7 @@ FAULTS = ("pass", "passes", "write", "kill", "freeze", "mute", "slow", "partitio
     vote=st.builds(Event, st.just("late vote"), st.integers(0, 4), st.integers(0, 3)),
     after=events(*FAULTS, least=0, most=12),
 )
-def test_a_provable_loss_is_recovered_and_no_other(
+def test_recovery_starts_for_a_provable_loss_and_never_while_the_service_can_continue(
     nodes: int, before: list[Event], vote: Event, after: list[Event]
 ) -> None:
     history = waiting_joiners(nodes)

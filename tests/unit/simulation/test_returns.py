@@ -1,9 +1,8 @@
-"""A service comes back whose loss was proven by somebody's word, at every point of its recovery.
+"""A service that was wrongly declared lost returns, at each point of its recovery.
 
-Of the three machines one is heard and two are believed gone (`events`), so that those two are a quorum when they come
-back. What must hold then: two services are never open without a status that says so and what to do; nothing of the one
-that came back is ended but by a person's word; what clients saw committed is lost only where a person was told; and the
-network becomes whole in the end.
+Two of the three hosts are declared lost (see `events`), so they form a quorum when they return. If two services are
+open, the status must report that with a next step. Only an administrator's decision stops the returned nodes. Committed
+entries are lost only after a warning, and the network eventually becomes healthy.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ Point = Callable[[History], None]
 
 
 def begun(history: History) -> None:
-    """It is written that a recovery begins, and nothing is done of it."""
+    """Reconcile until the status records an attempt, without applying any effect."""
     for _ in range(10):
         history.reconcile(stop_after=0)
         if history.status.attempt is not None:
@@ -134,7 +133,7 @@ def phase(history: History) -> AttemptPhase | None:
     tail=events(*HARMLESS, *sorted(PEOPLE), least=0, most=20),
     of_two=st.sampled_from([Action.APPROVE, Action.ABORT]),
 )
-def test_whenever_it_comes_back_a_person_knows_and_nothing_is_lost_unapproved(
+def test_returning_service_is_reported_and_nothing_is_lost_without_approval(
     point: Point, gone: int, back: list[tuple[int, int]], apart: bool, tail: list[Event], of_two: Action
 ) -> None:
     history = opened(trusted=True)

@@ -1,4 +1,4 @@
-"""Nodes that are well are replaced by others: the service goes on, whatever happens on the way."""
+"""A rollout replaces healthy nodes, and the service stays available despite faults during it."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def phase_of(history: History) -> RolloutPhase | None:
 
 
 def serves_until_rolled_out(history: GovernedHistory, passes: int = 300) -> None:
-    """Clients write before and after each pass, and each time something is committed."""
+    """Reconcile until the rollout completes, and check that a client write commits before each reconcile."""
     for _ in range(passes):
         commits(history)
         history.reconcile()
@@ -41,7 +41,7 @@ def serves_until_rolled_out(history: GovernedHistory, passes: int = 300) -> None
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 4, 5])
-def test_a_new_image_replaces_all_nodes_and_clients_do_not_notice(nodes: int) -> None:
+def test_new_image_replaces_all_nodes_while_clients_keep_committing(nodes: int) -> None:
     history = opened(nodes)
     before, volumes = set(names(history)), len(history.status.volumes)
     history.correct_image(NEW)
@@ -55,7 +55,7 @@ def test_a_new_image_replaces_all_nodes_and_clients_do_not_notice(nodes: int) ->
 
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("effects", [0, 1, 2])
-def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: int) -> None:
+def test_rollout_completes_despite_repeated_operator_crashes(effects: int) -> None:
     history = opened()
     history.correct_image(NEW)
     for number in range(300):
@@ -66,7 +66,7 @@ def test_operators_die_after_some_effects_and_all_nodes_are_replaced(effects: in
 
 
 @pytest.mark.exhaustive
-def test_the_operator_dies_after_every_effect_of_a_rollout() -> None:
+def test_rollout_completes_after_an_operator_crash_at_any_effect() -> None:
     for number in count():
         history = opened()
         history.dies_after, history.leaves_late = number, number % 2 == 1
@@ -80,7 +80,7 @@ def test_the_operator_dies_after_every_effect_of_a_rollout() -> None:
 
 
 @pytest.mark.parametrize("passes", [0, 2], ids=["before", "in the middle"])
-def test_a_status_that_was_lost_does_not_keep_nodes_from_being_replaced(passes: int) -> None:
+def test_rollout_completes_after_the_status_is_lost(passes: int) -> None:
     history = opened()
     history.correct_image(NEW)
     for _ in range(passes):
@@ -90,7 +90,7 @@ def test_a_status_that_was_lost_does_not_keep_nodes_from_being_replaced(passes: 
     assert (images(history), history.status.recoveries) == ({NEW}, 0)
 
 
-def test_pods_that_do_not_say_what_they_are_made_of_are_known_by_the_spec_they_were_made_from() -> None:
+def test_pods_without_a_recorded_image_are_replaced_after_the_status_is_lost() -> None:
     history = opened()
     for pod in history.cluster.pods.values():
         pod.record = pod.record.model_copy(update={"image": None})
@@ -101,7 +101,7 @@ def test_pods_that_do_not_say_what_they_are_made_of_are_known_by_the_spec_they_w
     assert images(history) == {NEW}
 
 
-def test_failures_to_join_are_forgotten_when_no_node_is_missing_any_more() -> None:
+def test_join_failures_are_cleared_when_no_node_is_missing() -> None:
     history = opened(3)
     history.cluster.sticks.append(PodState.PULLING)
     happen(history, event_sequence(("nodes", 0, 3), "pass", ("reject", 3, 0), "pass", "pass"))
@@ -111,7 +111,7 @@ def test_failures_to_join_are_forgotten_when_no_node_is_missing_any_more() -> No
     assert history.status.join_failures is None
 
 
-def test_a_node_is_replaced_because_a_person_wants_it() -> None:
+def test_node_is_replaced_on_request_and_its_volume_is_not_reused() -> None:
     history = opened()
     named, *others = names(history)
     disk = history.cluster.pods[named].volume
@@ -134,8 +134,8 @@ def serves_for(history: GovernedHistory, minutes: int) -> None:
         history.reconcile()
 
 
-def new_node(history: GovernedHistory, number: int) -> str:
-    """Of a rollout that begins now, in the moment in which it is trusted."""
+def wait_for_new_node(history: GovernedHistory, number: int) -> str:
+    """Reconcile until `number` new nodes are trusted, and return the name of the last one."""
     before = history.trusted()
     for _ in range(100):
         history.reconcile()
@@ -156,7 +156,7 @@ def lags(history: History, name: str) -> None:
 
 @pytest.mark.parametrize("fails", [runs_out_of_memory, lags])
 @pytest.mark.parametrize("change", [{"image": NEW}, {"worker_threads": 64}], ids=["image", "setting"])
-def test_new_nodes_that_are_worse_are_rolled_back(
+def test_new_nodes_that_crash_or_lag_are_rolled_back(
     change: dict[str, object], fails: Callable[[History, str], None]
 ) -> None:
     history = opened()
@@ -167,21 +167,21 @@ def test_new_nodes_that_are_worse_are_rolled_back(
 
     before = revisions()
     history.spec = good.model_copy(update=change)
-    fails(history, new_node(history, 2))
+    fails(history, wait_for_new_node(history, 2))
     serves_for(history, minutes=25)
     assert (phase_of(history), history.status.recoveries) == (RolloutPhase.STOPPED, 0)
     assert revisions() == before
     kill(history)
-    recovers_as_it_is(history)
+    recover_without_repairs(history)
     assert revisions() == before
     history.spec = good
     ends_whole(history)
 
 
-def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts(wording) -> None:
+def test_rollback_with_failing_nodes_stops_until_an_administrator_acts(wording) -> None:
     history = opened()
     history.correct_image(NEW)
-    failing = new_node(history, 3)
+    failing = wait_for_new_node(history, 3)
     history.reconcile()
     runs_out_of_memory(history, failing)
     history.cluster.spoiled[IMAGES[0]] = CRASHING_IMAGE
@@ -197,11 +197,11 @@ def test_a_rollback_whose_nodes_do_not_start_stops_until_a_person_acts(wording) 
     assert images(history) == {IMAGES[0]}
 
 
-def test_the_way_back_outlives_the_last_old_node() -> None:
+def test_rollback_completes_after_the_last_old_node_dies() -> None:
     history = opened(5)
     old = set(names(history))
     history.correct_image(NEW)
-    runs_out_of_memory(history, new_node(history, 4))
+    runs_out_of_memory(history, wait_for_new_node(history, 4))
     history.reconcile()
     kill(history, *old & set(names(history)))
     for _ in range(120):
@@ -209,20 +209,20 @@ def test_the_way_back_outlives_the_last_old_node() -> None:
     assert (phase_of(history), images(history)) == (RolloutPhase.STOPPED, {IMAGES[0]})
 
 
-def test_another_image_brings_no_settings_that_have_failed_into_a_recovery() -> None:
+def test_recovery_with_a_new_image_does_not_use_the_failed_revision() -> None:
     history = opened()
     history.spec = history.spec.model_copy(update={"worker_threads": 64})
-    failed = history.cluster.pods[new_node(history, 1)]
+    failed = history.cluster.pods[wait_for_new_node(history, 1)]
     runs_out_of_memory(history, failed.name)
     serves_for(history, minutes=5)
     kill(history)
     history.correct_image(NEW)
-    recovers_as_it_is(history)
+    recover_without_repairs(history)
     assert failed.record.revision not in {history.cluster.pods[name].record.revision for name in names(history)}
 
 
 @pytest.mark.parametrize("image", [IMAGES[0], CRASHING_IMAGE], ids=["at rest", "beside a stopped rollout"])
-def test_a_node_that_lags_for_long_is_replaced(image: str) -> None:
+def test_persistently_lagging_node_is_replaced_once(image: str) -> None:
     history = opened()
     history.correct_image(image)
     serves_for(history, minutes=5)
@@ -240,7 +240,7 @@ def test_a_node_that_lags_for_long_is_replaced(image: str) -> None:
     ends_whole(history)
 
 
-def test_members_are_asked_for_one_proposal_for_each_step(wording) -> None:
+def test_each_rollout_step_needs_one_member_proposal(wording) -> None:
     history = scenarios.opened()
     history.correct_image(NEW)
     history.settle()
@@ -266,18 +266,18 @@ def test_members_are_asked_for_one_proposal_for_each_step(wording) -> None:
     scenarios.ends_whole(history)
 
 
-def name_storage_class(history: History, name: str) -> None:
+def set_storage_class(history: History, name: str) -> None:
     storage = history.spec.storage.model_copy(update={"storage_class_name": name})
     history.spec = history.spec.model_copy(update={"storage": storage})
 
 
 @pytest.mark.parametrize("corrected", STORAGE_CLASSES, ids=["taken back", "corrected"])
-def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corrected: str, wording) -> None:
+def test_unknown_storage_class_stops_the_rollout_until_it_is_changed(corrected: str, wording) -> None:
     history = opened()
-    history.correct_image(NEW)  # an image of before is on record then, to which nothing may go back
+    history.correct_image(NEW)  # This records a previous image, which must not be rolled back to.
     serves_until_rolled_out(history)
     before = names(history)
-    name_storage_class(history, "fats")
+    set_storage_class(history, "fats")
     for _ in range(40):
         history.pass_time(130)
         history.reconcile()
@@ -286,7 +286,7 @@ def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corre
     assert "standard" in history.status.next_step
     assert history.status.next_step == wording
     assert (names(history), history.status.fallback) == (before, None)
-    name_storage_class(history, corrected)
+    set_storage_class(history, corrected)
     serves_until_rolled_out(history)
     ends_whole(history)
     used = {history.cluster.pods[name].volume for name in names(history)}
@@ -296,7 +296,7 @@ def test_a_mistyped_storage_class_stops_the_rollout_until_another_is_named(corre
     assert history.status.unused_claims.names == mistyped
 
 
-def test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quorum() -> None:
+def test_broken_image_stops_the_rollout_and_failed_nodes_get_the_previous_image() -> None:
     history = opened()
     history.correct_image(BROKEN_IMAGE)
     for _ in range(60):
@@ -316,7 +316,7 @@ def test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quor
     ends_whole(history)
 
 
-def test_a_loss_of_quorum_in_the_middle_is_recovered_first_and_the_rollout_goes_on() -> None:
+def test_rollout_continues_after_recovery_from_a_quorum_loss() -> None:
     history = opened()
     history.correct_image(NEW)
     while NEW not in images(history):
@@ -347,9 +347,8 @@ def test_nothing_is_replaced_while_the_rollout_is_paused() -> None:
 
 @pytest.mark.parametrize("nodes", [2, 3])
 @pytest.mark.parametrize("which", [0, 1])
-def test_no_node_goes_while_those_who_stay_lack_what_is_committed(nodes: int, which: int) -> None:
-    """A follower that was cut off for a while follows, and has far to go: without the others the service could commit
-    nothing until it is there."""
+def test_node_removal_keeps_the_service_committing_while_a_follower_lags(nodes: int, which: int) -> None:
+    """One follower is far behind. If the quorum depended on it, nothing could commit until it caught up."""
     history = opened()
     leader = history.leader()
     assert leader is not None
@@ -370,7 +369,7 @@ def test_no_node_goes_while_those_who_stay_lack_what_is_committed(nodes: int, wh
     assert len(names(history)) == nodes
 
 
-def test_a_rollout_waits_for_what_is_missing() -> None:
+def test_rollout_waits_while_a_node_is_missing() -> None:
     history = opened()
     kill(history, names(history)[-1])
     history.cluster.sticks += [PodState.ATTACHING] * 3
@@ -385,8 +384,8 @@ def test_a_rollout_waits_for_what_is_missing() -> None:
 REFUSED, UNKNOWN = "ccf:9", "ccf:says-nothing"
 
 
-def asks_for(image: str) -> GovernedHistory:
-    """An open network whose spec names another image from now on, whose version is found out."""
+def opened_with_new_image(image: str) -> GovernedHistory:
+    """Return an open network whose spec has just changed to an image that must be probed for its version."""
     history = opened()
     history.cluster.probes.answers |= {
         NEW: "CCF host: ccf-7.0.1",
@@ -399,8 +398,8 @@ def asks_for(image: str) -> GovernedHistory:
     return history
 
 
-def recovers_as_it_is(history: History) -> None:
-    """Members do their part, and nobody corrects anything."""
+def recover_without_repairs(history: History) -> None:
+    """Complete a recovery with only the members' actions. No fault is repaired."""
     for _ in range(60):
         history.reconcile()
         history.accept()
@@ -412,13 +411,13 @@ def recovers_as_it_is(history: History) -> None:
 
 @pytest.mark.parametrize("image", [BROKEN_IMAGE, CRASHING_IMAGE, REFUSED, UNKNOWN])
 @pytest.mark.parametrize("passes", [1, 8, 90])
-def test_a_recovery_does_not_wait_for_an_image_that_nobody_has_seen_run(image: str, passes: int) -> None:
-    history = asks_for(image)
+def test_recovery_uses_the_previous_image_when_the_new_image_has_never_run(image: str, passes: int) -> None:
+    history = opened_with_new_image(image)
     for _ in range(passes):
         history.pass_time(10)
         history.reconcile()
     kill(history)
-    recovers_as_it_is(history)
+    recover_without_repairs(history)
     assert images(history) == {IMAGES[0]}
     history.check_nothing_is_lost()
     history.correct_image(NEW)
@@ -426,19 +425,19 @@ def test_a_recovery_does_not_wait_for_an_image_that_nobody_has_seen_run(image: s
     assert images(history) == {NEW}, "the rollout goes on after the recovery"
 
 
-def test_an_image_that_cannot_be_had_though_its_version_is_named_holds_up_no_recovery() -> None:
+def test_unpullable_image_with_a_declared_version_does_not_block_a_recovery() -> None:
     history = opened()
     history.correct_image(BROKEN_IMAGE)
     for _ in range(4):
         history.reconcile()
     kill(history)
-    recovers_as_it_is(history)
+    recover_without_repairs(history)
     assert images(history) == {IMAGES[0]}
 
 
 @pytest.mark.parametrize("image", [BROKEN_IMAGE, CRASHING_IMAGE, REFUSED, UNKNOWN])
-def test_what_replaces_a_node_that_has_ended_is_of_an_image_that_runs(image: str) -> None:
-    history = asks_for(image)
+def test_failed_node_is_replaced_with_the_working_image(image: str) -> None:
+    history = opened_with_new_image(image)
     for _ in range(4):
         history.reconcile()
     kill(history, names(history)[-1])
@@ -449,8 +448,8 @@ def test_what_replaces_a_node_that_has_ended_is_of_an_image_that_runs(image: str
 
 
 @pytest.mark.parametrize("image", [BROKEN_IMAGE, CRASHING_IMAGE])
-def test_an_image_that_is_no_more_to_be_had_makes_way_for_the_one_of_the_spec(image: str) -> None:
-    """In a recovery, and named by a person because the one of before does not do."""
+def test_recovery_uses_the_spec_image_when_the_previous_image_no_longer_works(image: str) -> None:
+    """An administrator sets the new image during the recovery, because the previous image fails."""
     history = opened()
     history.cluster.spoiled[IMAGES[0]] = image
     kill(history)
@@ -458,5 +457,5 @@ def test_an_image_that_is_no_more_to_be_had_makes_way_for_the_one_of_the_spec(im
         history.reconcile()
     assert not images(history)
     history.correct_image(NEW)
-    recovers_as_it_is(history)
+    recover_without_repairs(history)
     assert images(history) == {NEW}

@@ -65,7 +65,7 @@ SELECTED = (
     "scenario", scenarios.ALL if "CCF_SOAK" in os.environ else SELECTED, ids=lambda scenario: scenario.__name__
 )
 @staging_pods_enabled()
-def test_fixed_history(scenario):
+def test_fixed_history_passes_with_staging_pods(scenario):
     scenario()
 
 
@@ -77,7 +77,7 @@ def test_random_history_recovers_and_loses_nothing(sequence, nodes, long_ledgers
         history.cluster.has_long_ledgers = long_ledgers
         happen(history, sequence)
         history.see_to_the_end()
-        if history.must_be_asked():
+        if history.needs_approval():
             history.see_to_the_end(decides=True)
         check_whole(history)
 

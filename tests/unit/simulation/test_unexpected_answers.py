@@ -74,16 +74,16 @@ FAULT = st.tuples(st.integers(-1, 5), st.sampled_from(ENDPOINTS), st.sampled_fro
 
 
 def finish(history):
-    """With the faults in place the network is whole or reports one of them. Without them it becomes whole."""
+    """Check that the network is healthy or reports a fault, and that it becomes healthy once the faults are removed."""
     history.see_to_the_end(rounds=6)
     history.run_for(100, step=10)
     if not history.is_whole() and not history.reported():
-        history.see_to_the_end(decides=history.must_be_asked())
+        history.see_to_the_end(decides=history.needs_approval())
         history.run_for(100, step=10)
     history.check_no_silent_stall()
     history.faults.clear()
     history.see_to_the_end()
-    if history.must_be_asked():
+    if history.needs_approval():
         history.see_to_the_end(decides=True)
     check_whole(history)
     assert not history.status.unexpected_answers

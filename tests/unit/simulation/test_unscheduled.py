@@ -1,4 +1,4 @@
-"""No machine takes a pod: it is made anew after each deadline, and all goes on once one does."""
+"""An unschedulable pod is recreated after each deadline, and the network continues once a host accepts it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def miss_deadline(history: History) -> None:
     history.settle()
 
 
-def test_a_first_node_is_made_anew_on_the_same_claim() -> None:
+def test_unschedulable_first_node_is_recreated_on_the_same_pvc() -> None:
     history = History(3)
     cordon_all_but(history)
     history.settle()
@@ -36,7 +36,7 @@ def test_a_first_node_is_made_anew_on_the_same_claim() -> None:
     ends_whole(history)
 
 
-def test_a_joiner_is_made_anew_and_claims_do_not_pile_up() -> None:
+def test_unschedulable_joiner_is_recreated_without_accumulating_pvcs() -> None:
     history = History(3, machines=2)
     history.settle()
     made = unscheduled(history)
@@ -47,7 +47,7 @@ def test_a_joiner_is_made_anew_and_claims_do_not_pile_up() -> None:
     assert len(history.cluster.claims) <= 4
 
 
-def test_a_candidate_is_made_anew_while_the_same_is_asked_of_a_person() -> None:
+def test_unschedulable_candidate_is_recreated_without_changing_the_approval_token() -> None:
     history = opened()
     cordon_all_but(history, history.cluster.pods[names(history)[0]].machine)
     history.settle()
@@ -66,7 +66,7 @@ def test_a_candidate_is_made_anew_while_the_same_is_asked_of_a_person() -> None:
     ends_whole(history)
 
 
-def test_a_rollout_that_is_paused_is_not_blamed_for_a_dead_node_whose_successor_finds_no_machine() -> None:
+def test_unschedulable_replacement_does_not_fail_a_paused_rollout() -> None:
     history = opened()
     cordon_all_but(history)
     history.roll_out(paused=True)

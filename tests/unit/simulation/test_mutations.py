@@ -594,7 +594,7 @@ MUTATIONS = (
         _never,
         UnitTest(
             "stage.test_active_writers",
-            "test_a_ledger_that_changes_between_two_passes_has_a_writer",
+            "test_ledger_change_between_two_checks_is_reported_as_an_active_writer",
             {"change": "grows", "generation": 0},
         ),
     ),
@@ -759,7 +759,7 @@ MUTATIONS = (
         _linked,
         UnitTest(
             "stage.test_staging",
-            "test_a_candidate_gets_the_tail_and_the_old_generation_stays_as_it_was",
+            "test_candidate_gets_a_copy_of_the_tail_and_the_old_generation_is_unchanged",
             {"fixture": "damaged/intact"},
         ),
     ),
@@ -1267,21 +1267,21 @@ MUTATIONS = (
         "any snapshot will do",
         "ccf.ledger.snapshots.is_proven",
         _yes,
-        UnitTest("stage.test_history", "test_a_damaged_one_is_passed_over_for_the_one_before"),
+        UnitTest("stage.test_history", "test_previous_snapshot_is_used_when_the_newest_is_damaged"),
     ),
     Mutation(
         19,
         "what is received need not prove itself",
         "stage.history.find_starting_point",
         _starts_from_any,
-        UnitTest("stage.test_joining", "test_what_does_not_prove_itself_is_removed"),
+        UnitTest("stage.test_joining", "test_received_files_that_fail_verification_are_removed"),
     ),
     Mutation(
         19,
         "a snapshot that comes alone need not be signed by the service",
         "ccf.ledger.snapshots.is_signed_by_service",
         _yes,
-        UnitTest("stage.test_backfill", "test_a_damaged_snapshot_is_not_started_from"),
+        UnitTest("stage.test_backfill", "test_joiner_skips_a_damaged_snapshot"),
     ),
     Mutation(
         19,
@@ -1306,7 +1306,7 @@ MUTATIONS = (
         "a snapshot beyond the end of the ledger will do",
         "stage.history.find_starting_point",
         _starts_from_any,
-        UnitTest("stage.test_history", "test_one_beyond_the_end_of_the_ledger_is_not_used"),
+        UnitTest("stage.test_history", "test_snapshot_beyond_the_end_of_the_ledger_is_not_used"),
     ),
     Mutation(
         19,
@@ -1315,7 +1315,7 @@ MUTATIONS = (
         lambda planned, _survey: planned,
         UnitTest(
             "stage.test_history",
-            "test_one_of_an_earlier_service_is_not_used_though_the_ledger_proves_it",
+            "test_proven_snapshot_of_an_earlier_service_is_not_used",
             {"status": "Open"},
         ),
     ),
@@ -1335,18 +1335,14 @@ MUTATIONS = (
         "files of a branch that was not chosen are left in",
         "ccf.ledger.branches.join_generations",
         lambda newer, older: Joined(list({file.path.name: file for file in (*older, *newer)}.values())),
-        UnitTest(
-            "stage.test_history", "test_a_candidate_is_given_no_file_of_a_branch_that_was_not_chosen", {"ends_at": 14}
-        ),
+        UnitTest("stage.test_history", "test_candidate_history_has_no_files_of_an_abandoned_branch", {"ends_at": 14}),
     ),
     Mutation(
         17,
         "the oldest generation comes first",
         "ccf.ledger.branches.join_generations",
         lambda newer, older: _join_generations(older, newer),
-        UnitTest(
-            "stage.test_history", "test_a_candidate_is_given_no_file_of_a_branch_that_was_not_chosen", {"ends_at": 19}
-        ),
+        UnitTest("stage.test_history", "test_candidate_history_has_no_files_of_an_abandoned_branch", {"ends_at": 19}),
     ),
     Mutation(
         6,
@@ -1355,7 +1351,7 @@ MUTATIONS = (
         _finds_no_damage,
         UnitTest(
             "stage.test_history",
-            "test_a_hole_is_found_before_and_after_a_snapshot",
+            "test_missing_ledger_file_is_detected_before_and_after_a_snapshot",
             {"missing": "ledger_116-167.committed"},
         ),
     ),
@@ -1366,7 +1362,7 @@ MUTATIONS = (
         _never,
         UnitTest(
             "stage.test_staging",
-            "test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger",
+            "test_joiner_needs_disk_space_for_the_missing_part_of_the_ledger",
             {"history": {"leastSnapshot": 1, "lineage": [0]}, "spared": True},
         ),
     ),
@@ -1377,7 +1373,7 @@ MUTATIONS = (
         _never,
         UnitTest(
             "stage.test_staging",
-            "test_a_joiner_needs_room_for_what_it_lacks_of_the_ledger",
+            "test_joiner_needs_disk_space_for_the_missing_part_of_the_ledger",
             {"history": None, "spared": False},
         ),
     ),
@@ -1430,7 +1426,9 @@ MUTATIONS = (
         "stage.scrub.is_complete_copy",
         _yes,
         UnitTest(
-            "stage.test_scrub", "test_the_last_complete_copy_stays", {"whole": True, "lost": "ledger_*", "removed": ()}
+            "stage.test_scrub",
+            "test_last_complete_copy_of_the_ledger_is_not_removed",
+            {"whole": True, "lost": "ledger_*", "removed": ()},
         ),
     ),
     Mutation(
@@ -1440,7 +1438,7 @@ MUTATIONS = (
         lambda order, survey, damage: order.whole and damage is None and survey.last_signed is not None,
         UnitTest(
             "stage.test_scrub",
-            "test_a_copy_that_ends_earlier_than_it_did_is_not_complete",
+            "test_old_generation_is_kept_when_the_current_ledger_has_lost_its_newest_files",
             {"lost": ("ledger_116-*", "ledger_168*"), "removed": ()},
         ),
     ),
@@ -1462,7 +1460,7 @@ MUTATIONS = (
         lambda _volume: (),
         UnitTest(
             "stage.test_scrub",
-            "test_what_a_scrubber_has_removed_before_it_was_killed_is_told_by_the_next",
+            "test_next_scrubber_reports_the_removals_of_a_killed_scrubber",
             {"removals": 1},
         ),
     ),
@@ -1504,7 +1502,7 @@ MUTATIONS = (
         lambda _seconds, *others: (surveying.survey_and_checkpoint(*others), ()),
         UnitTest(
             "stage.test_surveying",
-            "test_a_candidate_finds_a_bit_that_was_lost_since_it_was_verified",
+            "test_candidate_detects_a_bit_flipped_after_verification",
             {"name": "ledger_43-115.committed", "offset": SAMPLE},
         ),
     ),
@@ -1528,7 +1526,9 @@ MUTATIONS = (
         "stage.checkpoint_file.forget_verified",
         lambda _volume: None,
         UnitTest(
-            "stage.test_surveying", "test_whoever_follows_that_candidate_finds_it_too", {"killed_at": "surveying"}
+            "stage.test_surveying",
+            "test_corruption_found_by_a_candidate_is_detected_by_later_surveys",
+            {"killed_at": "surveying"},
         ),
     ),
     Mutation(
@@ -1547,14 +1547,14 @@ MUTATIONS = (
         "a checkpoint needs no signature that fits",
         "stage.surveying.survey_with_progress",
         _sound_from_a_checkpoint_on,
-        UnitTest("stage.test_surveying", "test_what_seems_damaged_from_a_checkpoint_on_is_read_whole"),
+        UnitTest("stage.test_surveying", "test_whole_ledger_is_read_when_verification_from_a_checkpoint_fails"),
     ),
     Mutation(
         21,
         "generations go beside a damaged ledger",
         "stage.surveying.survey_whole",
         _finds_no_damage,
-        UnitTest("stage.test_scrub", "test_nothing_is_removed_beside_a_damaged_ledger"),
+        UnitTest("stage.test_scrub", "test_no_generation_is_removed_when_the_current_ledger_is_damaged"),
     ),
     Mutation(
         22,
@@ -1570,7 +1570,7 @@ MUTATIONS = (
         _finds_nothing,
         UnitTest(
             "simulation.test_rollouts",
-            "test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quorum",
+            "test_broken_image_stops_the_rollout_and_failed_nodes_get_the_previous_image",
         ),
     ),
     Mutation(
@@ -1580,7 +1580,7 @@ MUTATIONS = (
         property(lambda context: context.spec),
         UnitTest(
             "simulation.test_rollouts",
-            "test_an_image_that_does_not_start_stops_the_rollout_and_others_keep_the_quorum",
+            "test_broken_image_stops_the_rollout_and_failed_nodes_get_the_previous_image",
         ),
     ),
     Mutation(
@@ -1622,7 +1622,7 @@ MUTATIONS = (
         "files of an earlier service that no snapshot proves are left in",
         "stage.history.keep_files",
         lambda _directory, _files: None,
-        UnitTest("stage.test_joining", "test_what_it_has_beyond_the_snapshot_does_not_get_into_its_history"),
+        UnitTest("stage.test_joining", "test_local_files_after_the_snapshot_are_not_added_to_the_history"),
     ),
     Mutation(
         19,
@@ -1631,7 +1631,7 @@ MUTATIONS = (
         _yes,
         UnitTest(
             "stage.test_backfill",
-            "test_what_does_not_prove_the_snapshot_never_gets_where_the_node_reads",
+            "test_files_that_do_not_prove_the_snapshot_are_not_moved_into_the_history",
             {"fixture": "no-tail"},
         ),
     ),

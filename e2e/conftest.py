@@ -28,14 +28,14 @@ def _say(text: str) -> None:
 
 @pytest.fixture(scope="session")
 def common(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory of all processes that run scenarios of this session beside each other."""
+    """A directory that all pytest workers of this session share."""
     base = tmp_path_factory.getbasetemp()
     return base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
 
 
 @pytest.fixture(scope="session")
 def environment(common: Path) -> Iterator[Environment]:
-    """The cluster with the operator on it; at the end of the session nothing is left of any scenario."""
+    """The cluster with the operator installed. All scenario namespaces are deleted at the end of the session."""
     environment = _prepared_once(common)
     kubectl = environment.setting.kubectl
     yield environment
@@ -46,7 +46,7 @@ def environment(common: Path) -> Iterator[Environment]:
 
 @pytest.fixture(autouse=True)
 def turn(environment: Environment, common: Path, request: pytest.FixtureRequest) -> Iterator[None]:
-    """Scenarios run beside each other, but one marked `alone` while no other does."""
+    """Hold a lock during the scenario: exclusive if it is marked `alone`, and shared otherwise."""
     alone = _is_alone(request.node)
     with _turn(common, alone=alone):
         environment.setting.faults.alone = alone
@@ -55,7 +55,7 @@ def turn(environment: Environment, common: Path, request: pytest.FixtureRequest)
 
 @pytest.fixture
 def setting(environment: Environment, request: pytest.FixtureRequest) -> Iterator[Setting]:
-    """A namespace of the test's own. Its removal is begun afterwards, and awaited at the end of the session."""
+    """A namespace for this test. Its deletion starts after the test, and is awaited at the end of the session."""
     name = re.sub(r"[^a-z0-9]+", "-", request.node.name.lower()).strip("-")[:40].strip("-")
     setting = environment.in_namespace(f"e2e-{name}-{secrets.token_hex(2)}")
     kubectl = setting.kubectl
@@ -69,7 +69,7 @@ def setting(environment: Environment, request: pytest.FixtureRequest) -> Iterato
 
 @pytest.fixture
 def network(setting: Setting) -> Iterator[Callable[..., Network]]:
-    """Makes networks in the test's namespace: `network(nodes=1)`."""
+    """A factory for networks in the test's namespace: `network(nodes=1)`."""
     made: list[Network] = []
 
     def make(*, spec: dict[str, Any] | None = None, **changes: Any) -> Network:
@@ -83,20 +83,23 @@ def network(setting: Setting) -> Iterator[Callable[..., Network]]:
 
 @pytest.fixture
 def operator(environment: Environment) -> Iterator[Operator]:
-    """The operator, to be handled from outside; one of it runs again afterwards."""
+    """Controls the operator's Deployment, and scales it back to one replica after the test."""
     yield environment.operator
     environment.operator.scale(1)
 
 
 @pytest.fixture
 def measured(request: pytest.FixtureRequest) -> Callable[[str, object], None]:
-    """Notes what a scenario has measured, for the end of the session and the file of results."""
+    """Records a measurement for the session summary and the results file."""
     return lambda what, value: request.node.user_properties.append((what, value))
 
 
 SWIFT = {"ledgerSignatures": {"delay": "200ms"}, "certificates": {"curveId": "Secp256R1"}}
-"""What is waited for most in a scenario is the next signature: until then nothing is committed. And a signature or a
-TLS handshake on CCF's default curve, P-384, takes ten times the processor time."""
+"""Settings that shorten scenarios.
+
+Scenarios mostly wait for the next signature, because nothing commits without one. Signatures and TLS handshakes take
+ten times as much CPU time on CCF's default curve, P-384.
+"""
 HOST = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
 SESSION_LABEL, SESSION = "ccf.dev/e2e-session", f"h{HOST}.{os.getpid()}"
 
@@ -108,7 +111,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Those that run alone come last, all in one process: so none waits for its turn while others could go on."""
+    """Run the scenarios marked `alone` last and in one worker, so that they do not block the parallel ones."""
     items.sort(key=_is_alone)
     for item in filter(_is_alone, items):
         item.add_marker(pytest.mark.xdist_group("alone"))
@@ -126,7 +129,7 @@ def _turn(common: Path, *, alone: bool) -> Iterator[None]:
 
 
 def _prepared_once(common: Path) -> Environment:
-    """The environment, made ready by the first process that asks for it."""
+    """Return the environment. The first worker prepares it, and the others reuse the result."""
     with (common / "prepare").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         kept = common / "environment"
@@ -149,7 +152,7 @@ def _prepared() -> Environment | NotReady:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """What scenarios have `measured`. Nothing is asserted of that: machines differ."""
+    """Print the values recorded with `measured`. They are never asserted, because they depend on the hardware."""
     reports = [one for one in terminalreporter.getreports("passed") if one.when == "call" and one.user_properties]
     if reports:
         terminalreporter.section("measured")
@@ -159,13 +162,13 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 
 def _begin_removal(kubectl: Kubectl) -> None:
-    with suppress(KubectlFailed):  # somebody else may remove it at the same time
+    with suppress(KubectlFailed):  # Another process may delete the namespace concurrently.
         kubectl.delete("ccfnetwork", kubectl.names("ccfnetwork"), "--wait=false")
         kubectl.delete("namespace", [kubectl.namespace], "--wait=false")
 
 
 def _left_by_sessions_that_are_no_more(kubectl: Kubectl) -> set[str]:
-    """Namespaces of sessions on this machine whose process has ended."""
+    """Return the namespaces of pytest sessions on this host whose process has exited."""
     labelled = kubectl.list("namespaces", SESSION_LABEL)
     sessions = {n["metadata"]["name"]: str(n["metadata"]["labels"][SESSION_LABEL]).rpartition(".") for n in labelled}
     return {name for name, (host, _, pid) in sessions.items() if host == f"h{HOST}" and not _lives(int(pid))}

@@ -1,1 +1,1 @@
-"""How fast a lost network is open again: the operator against a script that has nothing to decide."""
+"""Benchmarks that compare the operator with scripts that perform the same steps without any decisions."""

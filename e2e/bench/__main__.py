@@ -1,6 +1,6 @@
 """`python -m e2e.bench [--runs N]`: compare recoveries by the operator, by a script, and with member agents.
 
-Where `EARLIER_OPERATOR` names a checkout, its operator follows, and is compared with the same runs of the script.
+If `EARLIER_OPERATOR` names a checkout, its operator runs last and is compared with the same runs of the script.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ RUNS = 5
 
 
 def main() -> int:
-    """Exit codes: 0, 1 where a run could not be finished, 2 where the cluster could not be made ready."""
+    """Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
     parser = argparse.ArgumentParser(prog=PROGRAM, description=__doc__)
     parser.add_argument("--runs", type=int, default=RUNS, help=f"recoveries by each (default {RUNS})")
     parser.add_argument("--only", choices=[who.value for who in Who], help="only one kind of recovery")
@@ -53,7 +53,7 @@ def main() -> int:
     measured = list[Footprint]()
     try:
         for number in range(options.runs):
-            # Who goes first changes: whatever grows worse with time is shared.
+            # Rotate the order, so that a gradual slowdown affects all variants equally.
             first = number % len(wanted)
             for who in wanted[first:] + wanted[:first]:
                 measures = who is Who.AGENTS and number == options.runs - 1 and not options.no_footprint
@@ -100,7 +100,7 @@ def run(
 
 
 def remove(environment: Environment, kubectl: Kubectl) -> None:
-    """Have nothing left of a run, and the operator back; what cannot be done at once is tried again."""
+    """Delete the namespace of a run and scale the operator back to one replica, with retries."""
 
     def gone() -> bool:
         environment.operator.scale(1)
@@ -141,7 +141,7 @@ def _timeline(recorder: Recorder, agents: Sequence[Agent], zero: float, found: R
 
 
 def say(text: str) -> None:
-    """Tell the person who waits."""
+    """Print a progress message."""
     print(f"bench: {text}", file=sys.stderr, flush=True)
 
 

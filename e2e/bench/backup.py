@@ -1,6 +1,6 @@
-"""`python -m e2e.bench.backup [--size 1GB]`: commit latency beside a copy, and a restore against `rclone`.
+"""`python -m e2e.bench.backup [--size 1GB]`: measure commit latency during a backup, and the time of a restore.
 
-The S3 server listens where only this machine and the project's own cluster reach it.
+The restore is compared with `rclone`. Only this host and the local test cluster can reach the S3 server.
 """
 
 from __future__ import annotations
@@ -33,11 +33,10 @@ WITHIN = 900
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Back up a ledger of so many bytes while a client writes, delete its network, recover it from one of its
-    volumes, and restore it.
+    """Back up a ledger while a client writes, delete the network, recover it from one volume, and restore the backup.
 
-    A restore counts from the creation of its network. What it is compared with is the download and the recovery of the
-    volume from its adoption on: finding and reading it is the operator's work, not CCF's.
+    A restore is timed from the creation of its network. The baseline is the download plus the recovery of the volume,
+    timed from its adoption: finding and scanning the volume is the operator's work, not CCF's.
     """
     if shutil.which("rclone") is None:
         raise NotReady("install rclone: the restore is compared with it")
@@ -46,7 +45,8 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         serving_private_bucket(Path(scratch), HOST_ADDRESS) as store,
         new_network(environment) as bank,
     ):
-        bank.spec["ledgerSignatures"] = {"delay": "100ms"}  # the default of a second would hide what a copy costs
+        # The default delay of one second would hide the cost of the backup.
+        bank.spec["ledgerSignatures"] = {"delay": "100ms"}
         open_with_ledger(bank, size, snapshot_interval(size))
         keys = {**KEYS, "ca.crt": store.authority}
         bank.kubectl.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "stringData": keys})
@@ -66,7 +66,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         subprocess.run(download, env={"PATH": os.environ["PATH"], **rclone_configuration(store)}, check=True)
         downloaded = time.monotonic() - began
         yield f"download by rclone: {downloaded:.1f} s"
-        os.sync()  # rclone leaves that to whoever comes next
+        os.sync()  # rclone does not sync its files.
         yield f"the same, on the disk: {time.monotonic() - began:.1f} s"
         shutil.rmtree(f"{scratch}/downloaded")
         adopted, opened = yield from _open_again("recovery of one volume", bank)
@@ -103,7 +103,7 @@ def _describe(latencies: list[float]) -> str:
 
 
 def _open_again(how: str, again: Network) -> Generator[str, None, tuple[float, float]]:
-    """Returns after how many seconds the volume was adopted, and the service open."""
+    """Yield progress lines. Return the seconds until the volume was adopted and until the service was open."""
     again.setting.faults.recycle_volumes()
     os.sync()
     began = time.monotonic()

@@ -1,4 +1,4 @@
-"""The operator's recovery: watched, and helped by nothing but what members do."""
+"""Observes a recovery by the operator, and performs only the members' steps."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Status = Mapping[str, Any]
 
 
 def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
-    """Wait until the members are asked, and act for them unless they have agents. Return the winner and the times."""
+    """Wait for `AwaitingMembers`, and act for the members unless they have agents. Return the winner and the times."""
     asked = setup.recorder.wait_for("the members are asked", members_are_asked, within=PATIENCE)
     winner = asked["attempt"]["winner"]
     nodes = [winner["node"], *_joined(asked)]
@@ -30,7 +30,7 @@ def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
 
 
 def members_are_asked(events: Sequence[WatchEvent]) -> Status | None:
-    """The network's newest status, if it waits for the members; events of pods may have come since."""
+    """Return the network's latest status if it is `AwaitingMembers`. Later pod events are ignored."""
     newest = next((status for _, status in statuses(events[::-1])), {})
     return newest if newest.get("phase") == Phase.AWAITING_MEMBERS.value else None
 
@@ -40,7 +40,7 @@ def _attempt(status: Status) -> Mapping[str, Any]:
 
 
 def _joined(status: Status) -> list[str]:
-    """Joiners of the attempt that have caught up."""
+    """Return the attempt's joiners that have caught up."""
     number = _attempt(status).get("number")
     return [
         record["name"]

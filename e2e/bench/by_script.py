@@ -1,7 +1,7 @@
-"""The script's recovery: the same steps on the same pods, with all known beforehand and nothing decided between.
+"""The baseline: a script that recovers with the same steps and pods as the operator, but decides nothing.
 
-Delete the old pods, create all candidates, wait until all have recovered, delete the losers, create the joiners, and
-let the members vote. It never asks what else may be true, so it is fit for nothing but a comparison.
+It deletes the old pods, creates all candidates, waits until all have recovered, deletes the losers, creates the
+joiners, and lets the members vote. It checks none of its assumptions, so it is useful only for comparison.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from e2e.bench.setup import EVERY, PATIENCE, Marks, Setup, node_client, url
 
 
 def recover(setup: Setup, platform: Platform) -> tuple[str, Marks]:
-    """Do all the steps; the winner, and when those were done that pods do not show."""
+    """Run all steps. Return the winner, and the times of the steps that pod events do not show."""
     script = Script(setup, platform)
     marks = asyncio.run(script.until_joined())
     nodes = [script.winner.name, *(joiner.name for joiner in script.joiners)]
@@ -39,7 +39,7 @@ def recover(setup: Setup, platform: Platform) -> tuple[str, Marks]:
 
 
 async def forget_evidence(setup: Setup) -> None:
-    """Take the operator's finalizer off the pods: what the script deletes is gone as soon as the kubelet is done."""
+    """Remove the operator's finalizer, so that deleted pods disappear as soon as the kubelet has stopped them."""
     async with await Gateway.connect(setup.network.kubectl.kubeconfig) as gateway:
         for pod in setup.network.pods():
             metadata = pod["metadata"]
@@ -47,7 +47,7 @@ async def forget_evidence(setup: Setup) -> None:
 
 
 class Script:
-    """Everything that can be known beforehand, and the steps."""
+    """The precomputed plan of a recovery, and its steps."""
 
     def __init__(self, setup: Setup, platform: Platform) -> None:
         self._setup, self._platform = setup, platform
@@ -57,13 +57,13 @@ class Script:
         self.certificate = self._status.service.certificate or ""
         self.candidates = [self._plan(volume, Command.RECOVER) for volume in self._used]
         self.winner = self.candidates[-1]
-        """On the survivor's volume: no ledger is longer."""
+        """The candidate on the survivor's volume. No other ledger is longer."""
         self.losers = self.candidates[:-1]
         self.joiners = [self._plan(volume, Command.JOIN) for volume in self._used[:-1]]
         self._status.attempt = _attempt(self._status, self.candidates)
 
     async def until_joined(self) -> Marks:
-        """All steps but the members'."""
+        """Run all steps before the members' vote."""
         async with await Gateway.connect(self._setup.network.kubectl.kubeconfig) as gateway, node_client() as http:
             killed = set(self._setup.killed)
             await self._wait("the majority has ended", lambda events: all_ended(events, killed))
@@ -86,7 +86,7 @@ class Script:
                     names.CLIENT_PORT,
                 )
             await self._create(gateway, self.joiners)
-            # A joiner that says so may have replicated nothing yet (CCF facts §8.8).
+            # A joiner can report this state before it has replicated anything (CCF facts §8.8).
             await self._until(
                 http,
                 self.joiners,
@@ -138,7 +138,7 @@ class Script:
     async def _until_one(self, http: httpx.AsyncClient, record: NodeRecord, check: Callable[[Any], bool]) -> None:
         address = await asyncio.to_thread(self._setup.address, record.name)
         async with asyncio.timeout(PATIENCE):
-            while not await _says(http, address, check):  # noqa: ASYNC110 — the node calls nobody
+            while not await _says(http, address, check):  # noqa: ASYNC110 — a node can only be polled
                 await asyncio.sleep(EVERY)
 
 
@@ -159,7 +159,7 @@ def _volume_of(status: NetworkStatus, node: str) -> VolumeRecord:
 
 
 def _attempt(status: NetworkStatus, candidates: Sequence[NodeRecord]) -> Attempt:
-    """As much of an attempt as the configuration of candidates is made from."""
+    """Return an attempt with only the fields that are needed to render the candidates' configuration."""
     lineage = {volume.name: list(volume.lineage) for volume in status.volumes}
     return Attempt(
         number=1,

@@ -26,7 +26,7 @@ _CERTIFICATE, _MEMBERS = "service_cert.pem", "members.json"
 
 
 def cached_ledger(environment: Environment, size: int) -> Path:
-    """The directory of a ledger of so many bytes, with a snapshot at its end and its members; written if need be."""
+    """Return a directory with a ledger of `size` bytes, its final snapshot and its members. Create it if needed."""
     cached = CACHE / re.sub(r"[^\w.-]", "_", f"{environment.setting.image}-{size}")
     if cached.exists():
         say(f"the ledger is that of {cached.relative_to(ROOT)}")
@@ -55,7 +55,7 @@ def open_by_adoption(network: Network, cached: Path, directories: Sequence[str])
 
 
 def _offer(status: dict[str, Any]) -> str:
-    """The token for an adoption, empty while there is none. Earlier builds have it in `found`."""
+    """Return the adoption token, or an empty string. Earlier operators store it in `found`."""
     return str((status.get("orphanedVolumes") or status.get("found") or {}).get("token", ""))
 
 

@@ -24,7 +24,7 @@ ROUNDS = 5
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Open one network for each mode. In every round, write so many bytes to each, and wait for the last commit."""
+    """Open one network for each mode. In every round, write `size` bytes to each, and wait for the last commit."""
     storage_class = environment.setting.faults.ext4_volumes()
     with ExitStack() as stack:
         networks = {mode: stack.enter_context(new_network(environment)) for mode in MODES}

@@ -1,4 +1,4 @@
-"""The build that a benchmark compares this one with: that of the checkout which `EARLIER_OPERATOR` names."""
+"""Installs the operator from the checkout in `EARLIER_OPERATOR`, as the baseline of a benchmark."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ EARLIER = os.environ.get("EARLIER_OPERATOR")
 
 @contextmanager
 def earlier_operator(environment: Environment) -> Iterator[None]:
-    """That build is installed as long as the context lasts; where none is named, this one stays."""
+    """Run the earlier operator during the block. Do nothing if `EARLIER_OPERATOR` is not set."""
     if not EARLIER:
         yield
         return

@@ -1,4 +1,4 @@
-"""What benchmarks share that take a network with a ledger of some size."""
+"""Helpers for the benchmarks that need a ledger of a given size."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from e2e.harness.waiting import NeverHappened
 ENTRY = 20_000
 """Bytes of one entry of the journal."""
 OPEN_CHUNK = 400
-"""More transactions of that size than a file of the ledger holds by default."""
+"""An upper bound for the number of such entries in a ledger file of the default size."""
 NEVER = 1_000_000_000
-"""Transactions between two snapshots where there are to be none."""
+"""A snapshot interval, in transactions, that effectively disables snapshots."""
 
 
 def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str) -> int:
-    """Print what is measured. Exit codes: 0, 1 where a run could not be finished, 2 where there is no cluster."""
+    """Print the measurements. Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
     parser = argparse.ArgumentParser(description=measure.__doc__)
     parser.add_argument("--size", type=parse_size, default=default_size, help="of the ledger (default %(default)s)")
     size = parser.parse_args().size
@@ -46,20 +46,20 @@ def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str
 
 
 def parse_size(text: str) -> int:
-    """Bytes of a size in MB or GB. Raises ArgumentTypeError for anything else."""
+    """Convert a size in MB or GB to bytes. Raises ArgumentTypeError for any other text."""
     if (match := re.fullmatch(r"(\d+)(MB|GB)", text)) is None:
         raise argparse.ArgumentTypeError(f"{text!r} is no size such as 100MB or 1GB")
     return int(match[1]) * {"MB": 10**6, "GB": 10**9}[match[2]]
 
 
 def snapshot_interval(size: int) -> int:
-    """Transactions between two snapshots, for ten of them in a ledger of so many bytes."""
+    """Return the interval, in transactions, that gives ten snapshots in a ledger of `size` bytes."""
     return max(100, size // ENTRY // 10)
 
 
 @contextmanager
 def new_network(environment: Environment) -> Iterator[Network]:
-    """One that is not created yet, in a namespace that lasts as long as the context."""
+    """Yield a network that is not created yet, in a temporary namespace."""
     setting = environment.in_namespace(f"bench-ledger-{secrets.token_hex(2)}")
     setting.faults.recycle_volumes()
     setting.kubectl.run("create", "namespace", setting.kubectl.namespace)
@@ -70,7 +70,7 @@ def new_network(environment: Environment) -> Iterator[Network]:
 
 
 def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
-    """Open a network and write so many bytes, with a snapshot after each `tx_count` transactions."""
+    """Open a network and write `size` bytes, with a snapshot every `tx_count` transactions."""
     if not size:
         network.open()
         return
@@ -81,26 +81,26 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
 
 
 def tail_of(size: int) -> int:
-    """Bytes of a ledger that follow its last snapshot on an average day: half of what the spec's defaults allow."""
+    """Return the average number of bytes after the last snapshot, which is half of what the default spec allows."""
     return min(max(LEAST_GROWTH, size // 20), size) // 2
 
 
 def write_tail_after_snapshot(network: Network, tail: int) -> None:
-    """Have a snapshot made and write so many bytes after it, until every volume is verified and has that snapshot."""
+    """Trigger a snapshot, write `tail` bytes, and wait until every volume is verified and has the snapshot."""
     least = propose_snapshot(network)
     fill_ledger(network, tail)
     _wait_until_scrubbed(network, OPEN_CHUNK, lambda status: min(_newest_snapshots(status)) >= least)
 
 
 def propose_snapshot(network: Network) -> int:
-    """The members have a snapshot made, as an operator's member would; a seqno that it is not before."""
+    """Trigger a snapshot with a proposal, as an operator member would. Return a lower bound for its seqno."""
     network.write(1)
     network.consortium.pass_actions(network.interface(network.primary()), [trigger_snapshot()])
     return _written(network)
 
 
 def fill_ledger(network: Network, size: int) -> None:
-    """Write so many bytes to the ledger of an open network."""
+    """Write `size` bytes to the ledger of an open network."""
     say(f"writing {size / 1e6:.0f} MB")
     began = time.monotonic()
     lengthen_ledger(network.interface(network.primary()), size // ENTRY, ENTRY)
@@ -118,15 +118,15 @@ def _newest_snapshots(status: dict[str, Any]) -> list[int]:
 
 
 def _has_snapshots_within(network: Network, transactions: int) -> Callable[[dict[str, Any]], bool]:
-    """Whether a status shows one on every volume, no more than so many transactions before what is written by now."""
+    """Return a status check that every volume has a snapshot within `transactions` of the current end."""
     least = _written(network) - transactions
     return lambda status: min(_newest_snapshots(status)) >= least
 
 
 def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callable[[dict[str, Any]], bool]) -> None:
-    """As a network is that has run for a day: ledgers are verified and have recent snapshots, and nobody reads them.
+    """Wait until the ledgers are verified, the snapshots are recent and no scrubber runs, as after a day in service.
 
-    So many transactions may stay `unread`: the file that is still written is not scrubbed.
+    Up to `unread` transactions may stay unverified, because the scrubber skips the open ledger file.
     """
     written = _written(network)
     say("waiting until all ledgers are verified")

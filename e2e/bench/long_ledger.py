@@ -1,7 +1,9 @@
-"""`python -m e2e.bench.long_ledger [--size 1GB]`: recover an empty ledger, a long one from snapshots five times in a
-row, and a long one without. `EARLIER_OPERATOR` names the checkout of a build that knows none, for the last to run on.
+"""`python -m e2e.bench.long_ledger [--size 1GB]`: measure how the size of the ledger affects a recovery.
 
-Volumes and processes are looked at where they are, so it takes the project's own cluster.
+It recovers an empty ledger, a long ledger from snapshots five times in a row, and a long ledger without snapshots. For
+the last case, `EARLIER_OPERATOR` can name the checkout of an operator that does not support snapshots.
+
+It inspects volumes and processes directly, so it needs the local test cluster.
 """
 
 from __future__ import annotations
@@ -35,26 +37,26 @@ from e2e.harness.network import Network
 
 EMPTY_RUNS = 3
 IN_A_ROW = 5
-"""Recoveries of the long ledger; the first alone is compared with the others' times."""
+"""The number of recoveries of the long ledger. Only the first is compared with the other cases."""
 ADOPTIONS = 1
-"""Recoveries that a network has had before the first that is measured."""
+"""The number of recoveries before the first measured one."""
 
 
 @dataclass(frozen=True)
 class Result:
-    """One recovery: when each step was done, in seconds after the last process was killed, and bytes."""
+    """One recovery. Times are in seconds after the last process was killed, and sizes are in bytes."""
 
     took: Mapping[Milestone, float]
     ledger: int
-    """Its files alone, without snapshots."""
+    """The size of the ledger files, without snapshots."""
     written: int
-    """The most to the volume of one joiner."""
+    """The largest amount written to a joiner's volume."""
     memory: int
-    """The most that the winner's process has held."""
+    """The peak memory of the winner's process."""
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Take a ledger of so many bytes, lose the majority, and have the service open again."""
+    """Measure the time from the loss of quorum until the service is open, with a ledger of `size` bytes."""
     empties = []
     for _ in range(EMPTY_RUNS):
         with new_network(environment) as network:
@@ -90,13 +92,13 @@ def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
         network.spec["snapshots"] = {"txCount": NEVER}
     open_by_adoption(network, cached, (LEDGER,))
     fill_ledger(network, tail)
-    for volume in network.volumes():  # a winner makes one when its service opens, whatever it was told
+    for volume in network.volumes():  # The winner always creates a snapshot when its service opens.
         for path in network.setting.faults.volume_path(network.kubectl, volume).glob(f"gen-*/{SNAPSHOTS}/*"):
             path.unlink()
 
 
 def _recover_again(network: Network) -> list[Result]:
-    """The recoveries that follow the first, each once all nodes serve; they do after the last one, too."""
+    """Run the remaining recoveries. Wait until all nodes serve before and after each."""
     results = []
     for done in range(1, IN_A_ROW):
         network.let_members_recover(ADOPTIONS + done, within=300)
@@ -121,7 +123,7 @@ def _describe(found: Result) -> str:
 
 
 def _recover(network: Network) -> Result:
-    os.sync()  # else the recovery waits for the disk to take the ledger
+    os.sync()  # Otherwise, the recovery waits for the ledger to be flushed to disk.
     primary = network.primary()
     backups = sorted(set(network.trusted()) - {primary})
     with Recorder(network.kubectl) as recorder:
@@ -142,7 +144,7 @@ def _recover(network: Network) -> Result:
 
 
 def _used(network: Network, claim: str, pattern: str = "*") -> int:
-    """Bytes of the files so named on a volume; a file with several names counts once."""
+    """Return the bytes used by the matching files on a volume. Hard links count once."""
     root = network.setting.faults.volume_path(network.kubectl, claim)
     found = {}
     for path in root.rglob(pattern):
@@ -153,7 +155,7 @@ def _used(network: Network, claim: str, pattern: str = "*") -> int:
 
 
 def _peak_memory(pod: str) -> int:
-    """The most that the CCF process of a pod has held, in bytes. Raises RuntimeError where there is none."""
+    """Return the peak memory of a pod's CCF process, in bytes. Raises RuntimeError if there is no such process."""
     for process in Path("/proc").glob("[0-9]*"):
         try:
             ours = f"HOSTNAME={pod}\0" in (process / "environ").read_text(errors="replace")

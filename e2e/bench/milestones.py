@@ -1,4 +1,4 @@
-"""When each step of a recovery was done, as the API server showed it: by the same rules whoever did it."""
+"""Derives the time of each recovery step from watch events, with the same rules for the operator and the script."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Milestone(StrEnum):
 
 @dataclass(frozen=True)
 class Cast:
-    """Who is who, by name of pod."""
+    """The names of the pods in each role."""
 
     killed: frozenset[str]
     old: frozenset[str]
@@ -37,7 +37,7 @@ class Cast:
 
 
 def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
-    """The milestones that pods alone show; times as in the events."""
+    """Return the time of each milestone that pod events show, on the clock of the events."""
     candidates = list(dict.fromkeys(event.name for event in events if _is_candidate(event)))
     created = [first_where(events, lambda event, name=name: event.name == name) for name in candidates]  # type: ignore[misc]
     known = [at for at in created if at is not None]
@@ -52,19 +52,19 @@ def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
 
 
 def all_ended(events: Sequence[WatchEvent], pods: Collection[str]) -> float | None:
-    """When the last of the pods was shown to have ended, or gone; None if not all were, or there are none."""
+    """Return when the last pod terminated or disappeared, or None if any still runs or `pods` is empty."""
     ends = [first_where(events, lambda event, name=name: event.name == name and has_ended(event)) for name in pods]  # type: ignore[misc]
     return max((end for end in ends if end is not None), default=None) if None not in ends else None
 
 
 def all_gone(events: Sequence[WatchEvent], pods: Collection[str]) -> bool | None:
-    """True once none of the pods is there any more, else None."""
+    """Return True if all the pods have disappeared, and None otherwise."""
     gone = {event.name for event in events if event.kind == "pods" and event.gone}
     return True if gone >= set(pods) else None
 
 
 def has_ended(event: WatchEvent) -> bool:
-    """Whether an event shows the end of a pod's CCF process."""
+    """Return whether an event shows that a pod's CCF process has terminated."""
     return event.kind == "pods" and (event.gone or _ccf(event).terminated is not None)
 
 
@@ -82,7 +82,7 @@ def statuses(events: Sequence[WatchEvent]) -> Iterator[tuple[float, Mapping[str,
 
 
 def first_status(events: Sequence[WatchEvent], check: Callable[[Mapping[str, Any]], object]) -> float | None:
-    """When the network's status first came to pass a check."""
+    """Return when the network's status first passed the check."""
     return next((at for at, status in statuses(events) if check(status)), None)
 
 

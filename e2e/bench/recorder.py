@@ -1,4 +1,4 @@
-"""What the API server shows, as it shows it: watches of pods and of the network, with the times of their arrival."""
+"""Watches the pods and the network, and records when each event arrives."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ class WatchEvent:
 
 @dataclass
 class Recorder:
-    """Watches one namespace while the context is open; who waits is woken by each event."""
+    """A context manager that watches one namespace. Each event wakes the callers of `wait_for`."""
 
     kubectl: Kubectl
     kinds: tuple[str, ...] = KINDS
     events: list[WatchEvent] = field(default_factory=list)
-    """All that has been seen, in the order of its arrival; only ever grows."""
+    """All events in the order of arrival. The list is append-only."""
     _changed: threading.Condition = field(default_factory=threading.Condition)
     _processes: list[subprocess.Popen[bytes]] = field(default_factory=list)
     _threads: list[threading.Thread] = field(default_factory=list)
@@ -74,7 +74,7 @@ class Recorder:
             thread.join()
 
     def wait_for(self, what: str, find: Callable[[list[WatchEvent]], T | None], *, within: float) -> T:
-        """What `find` makes of the events, as soon as it makes something of them. Raises NeverHappened."""
+        """Wait until `find(events)` is not None, and return it. Raises NeverHappened on timeout."""
         deadline = time.monotonic() + within
         with self._changed:
             while (found := find(self.events)) is None:
@@ -93,7 +93,7 @@ class Recorder:
 
 
 def documents(read: Callable[[], str]) -> Iterator[Any]:
-    """The JSON documents that follow each other in a text that comes in pieces; it ends with an empty piece."""
+    """Yield the JSON documents in a stream of chunks. An empty chunk ends the stream."""
     decoder, text = json.JSONDecoder(), ""
     while piece := read():
         text = (text + piece).lstrip()
@@ -101,6 +101,6 @@ def documents(read: Callable[[], str]) -> Iterator[Any]:
             try:
                 document, end = decoder.raw_decode(text)
             except ValueError:
-                break  # the rest is on its way
+                break  # The document is still incomplete.
             yield document
             text = text[end:].lstrip()

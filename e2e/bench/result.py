@@ -1,4 +1,4 @@
-"""What the runs came to: medians and ratios, as a table."""
+"""Formats the medians and ratios of the runs as a table."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from statistics import median
 from e2e.bench.milestones import Milestone
 
 TARGET_RATIO = 1.0
-"""Operator to script, from loss to open: below."""
+"""The limit for the ratio of the operator's time to the script's, from the loss until the service is open."""
 TARGET_REACTION = 0.3
-"""Seconds from the event that completes the proof to the first candidate's creation: below."""
+"""The limit for the seconds from the proof of the loss until the first candidate is created."""
 TARGET_AGENTS_RATIO = 0.85
 """The highest ratio of the time until open with agents to the script's time."""
 TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.01
@@ -61,7 +61,7 @@ class Run:
 
 @dataclass(frozen=True)
 class Line:
-    """One step: medians in seconds, and operator to script; None where nobody showed it."""
+    """The median seconds of one step for each variant, or None if no run recorded the step."""
 
     milestone: Milestone
     operator: float | None
@@ -83,12 +83,12 @@ def lines(runs: Sequence[Run]) -> list[Line]:
 
 
 def reactions(runs: Sequence[Run]) -> list[float]:
-    """The operator's reactions, the fastest first."""
+    """Return the operator's reaction times in ascending order."""
     return sorted(run.reaction for run in runs if run.who is Who.OPERATOR and run.reaction is not None)
 
 
 def table(runs: Sequence[Run]) -> str:
-    """The result for people."""
+    """Format the results for the terminal."""
     count = {who: sum(run.who is who for run in runs) for who in Who}
     has_agents = count[Who.AGENTS] > 0
     with_agents = f", and of {count[Who.AGENTS]} with member agents" if has_agents else ""

@@ -1,8 +1,8 @@
 """`python -m e2e.bench.rollout [--size 1GB]`: replace three nodes by a rollout, and by a script.
 
-The script does, without a pause, what members do by hand where there are no rollouts and no snapshots: it asks for a
-fourth node, trusts it, waits until it serves, and removes an old one; three times. Its consortium is one member.
-`EARLIER_OPERATOR` names the checkout of a build that knows neither, for it to run on.
+The script runs the manual procedure, without pauses, rollouts or snapshots. Three times, it adds a fourth node, trusts
+it, waits until it serves, and removes an old node. Its consortium has one member. For the script, `EARLIER_OPERATOR`
+can name the checkout of an operator that supports neither rollouts nor snapshots.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ WITHIN = 900
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
-    """Replace all nodes of a network with a ledger of so many bytes, while a client writes."""
+    """Replace all nodes of a network with a ledger of `size` bytes, while a client writes."""
     with new_network(environment) as bank:
         bank.spec["pods"] = {"hostSpread": "Preferred"}
         add_operator_member(bank, environment)
@@ -58,7 +58,7 @@ def _timed(bank: Network, replace: Callable[[Recorder], object]) -> str:
             return None
         return events[-1].at if len(now := set(bank.trusted())) == 3 and not now & old else None
 
-    # A watch, as in `make bench`: to ask five times a second takes a share of the processors from what is measured.
+    # Use a watch, as `make bench` does. Polling five times a second would take CPU time from the rollout.
     with bank.writer, Recorder(bank.kubectl, ("ccfnetworks",)) as recorder:
         began = time.monotonic()
         replace(recorder)
@@ -72,7 +72,7 @@ def _replace_by_hand(at: CliUser, recorder: Recorder) -> None:
     old = [record["nodeId"] for record in bank.records()]
 
     def wait_for(what: str, check: Callable[[dict[str, Any]], bool]) -> None:
-        """The status is read at each event: the last event may be of before what the script has just done."""
+        """Read a fresh status at each event, because the event can be older than the script's last action."""
         recorder.wait_for(what, lambda _events: check(bank.status()) or None, within=WITHIN)
 
     bank.kubectl.apply(bank.manifest(nodes=4))

@@ -1,4 +1,4 @@
-"""The setup of one run: an open network, the loss of its majority, and what its members do once they are asked."""
+"""The steps that all runs share: killing the majority of an open network, and reopening it as its members."""
 
 from __future__ import annotations
 
@@ -21,37 +21,37 @@ from e2e.harness.network import Network
 from e2e.harness.waiting import NeverHappened
 
 PATIENCE = 600.0
-"""Seconds that any step may take: without snapshots, joiners copy a gigabyte in two minutes."""
+"""The timeout of each step, in seconds. Without snapshots, joiners need two minutes to copy a gigabyte."""
 EVERY = 0.05
-"""Seconds between two questions to a node."""
+"""Seconds between two requests to a node."""
 
 Marks = dict[Milestone, float]
 
 
 @dataclass(frozen=True)
 class Setup:
-    """A network that is about to lose its majority, as it is known beforehand."""
+    """The state of a network just before it loses its majority."""
 
     network: Network
     recorder: Recorder
     before: Raw
-    """The network object while all was well."""
+    """The CCFNetwork object while the network was healthy."""
     killed: Sequence[str]
     survivor: str
 
     @property
     def old(self) -> list[str]:
-        """All nodes there were."""
+        """All nodes from before the loss."""
         return [*self.killed, self.survivor]
 
     def kill(self) -> float:
-        """End the processes of the majority side by side; when that was done."""
+        """Kill the processes of the majority concurrently, and return the time of completion."""
         with ThreadPoolExecutor() as hands:
             list(hands.map(self.network.kill, self.killed))
         return time.monotonic()
 
     def let_members_open(self, winner: str, certificate: str, nodes: Sequence[str]) -> Marks:
-        """The members vote and submit their shares through the winner; then a quorum of the nodes is open."""
+        """Vote and submit the shares through the winner, and wait until a quorum of the nodes is open."""
         asked = time.monotonic()
         network = self.network
         interface = network.interface(winner, certificate)
@@ -78,7 +78,7 @@ class Setup:
         return self.recorder.wait_for(f"{pod} runs", lambda events: address(events, pod), within=PATIENCE)
 
     async def _open(self, nodes: Sequence[str]) -> None:
-        """Until a quorum of the nodes says `ready/app`, which they do once the opening is committed."""
+        """Wait until `ready/app` succeeds on a quorum of the nodes, which means that the opening is committed."""
         async with node_client() as http:
             deadline = time.monotonic() + PATIENCE
             while time.monotonic() < deadline:
@@ -90,14 +90,14 @@ class Setup:
 
 
 def node_client() -> httpx.AsyncClient:
-    """A client for the nodes' operator interfaces; it believes whoever answers, for nothing here rests on it."""
+    """Return a client for the operator interfaces. It skips TLS verification, which a benchmark does not need."""
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return httpx.AsyncClient(verify=context, trust_env=False, timeout=2.0)
 
 
 def url(node_address: str, path: str) -> str:
-    """Where a node's operator interface answers."""
+    """Return the URL of a path on a node's operator interface."""
     return f"https://{node_address}:{names.OPERATOR_PORT}{path}"
 
 

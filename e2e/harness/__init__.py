@@ -1,1 +1,1 @@
-"""What scenarios and the demo use: kubectl, the members, a client, faults from outside."""
+"""Support code for the scenarios and the demo: kubectl, members, clients and fault injection."""

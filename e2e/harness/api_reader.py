@@ -1,5 +1,7 @@
-"""Reading objects over one connection that stays open: scenarios look several times a second, and a kubectl for each
-look would take more of the machine than what they look at."""
+"""Reads Kubernetes objects over one persistent connection.
+
+Scenarios poll several times a second. A kubectl process for each read would cost more than the system under test.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +41,7 @@ SHORT = {"pvc": "persistentvolumeclaims", "pv": "persistentvolumes"}
 
 
 def path(kind: str, namespace: str, name: str = "") -> str:
-    """Where the API server has the objects of a kind, or one of them. `kind` as kubectl takes it: `pod`, `pods`."""
+    """Return the API path of a collection or an object. `kind` is spelled as for kubectl: `pod` or `pods`."""
     plural = SHORT.get(kind, kind if kind in PLACES else f"{kind}s")
     within = "" if plural in OF_NO_NAMESPACE else f"/namespaces/{namespace}"
     return f"/{PLACES[plural]}{within}/{plural}" + (f"/{name}" if name else "")
@@ -47,13 +49,13 @@ def path(kind: str, namespace: str, name: str = "") -> str:
 
 @cache
 def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()) -> httpx.Client:
-    """A client of the API server, with the rights of the kubeconfig, for as long as this process lives."""
+    """Return an API client that uses the kubeconfig's credentials and lasts until this process exits."""
     directory = tempfile.TemporaryDirectory(prefix="e2e-kubectl-")
     socket = Path(directory.name, "proxy")
     command = [program, *([f"--kubeconfig={kubeconfig}"] if kubeconfig else []), *flags]
     command += ["proxy", f"--unix-socket={socket}"]
-    # It ends with its standard input: so it does even if this process is killed.
-    # The shell must survive Ctrl-C to stop it, because a background command ignores that signal.
+    # The shell stops the proxy when its standard input closes, which happens even if this process is killed. The shell
+    # must survive Ctrl-C to do that, because a background command ignores that signal.
     with_us = ["sh", "-c", 'trap "" INT QUIT; "$@" & read -r _; kill $!', "sh", *command]
     proxy = subprocess.Popen(with_us, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
@@ -63,14 +65,14 @@ def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()
 
     atexit.register(end)
     assert proxy.stdout is not None
-    proxy.stdout.readline()  # it says so once it listens
+    proxy.stdout.readline()  # The proxy prints a line when it is listening.
     return httpx.Client(transport=httpx.HTTPTransport(uds=str(socket)), base_url="http://localhost", timeout=60)
 
 
 def read(
     program: str, kubeconfig: str | None, where: str, query: Mapping[str, str], flags: tuple[str, ...] = ()
 ) -> dict[str, Any] | None:
-    """What the API server answers; None if there is nothing. Raises httpx.HTTPError."""
+    """Return the API server's response, or None for a 404. Raises httpx.HTTPError."""
     answer = connection(program, kubeconfig, flags).get(where, params=query)
     if answer.status_code == httpx.codes.NOT_FOUND:
         return None

@@ -1,4 +1,4 @@
-"""Ledgers that went apart: a primary that was cut off appended what could not commit, while the others went on."""
+"""Creates divergent ledgers: an isolated primary appends entries that cannot commit, while the others continue."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from e2e.harness.waiting import eventually
 
 @dataclass(frozen=True)
 class Branches:
-    """A network all of whose nodes have ended with two branches of its ledger."""
+    """The two ledger branches of a network whose nodes have all terminated."""
 
     isolated: str
-    """Volume with the branch of the primary that was cut off: the longer one, of the smaller view."""
+    """The volume of the isolated primary. Its branch is longer, but has the lower view."""
     committed: list[Written]
-    """What the others committed meanwhile."""
+    """The entries that the other nodes committed during the partition."""
 
 
 def kill_with_two_branches(bank: Network) -> Branches:
-    """Cut the primary off, let both sides write, and end all nodes in the same instant."""
+    """Isolate the primary, write on both sides of the partition, and kill all nodes simultaneously."""
     isolated = bank.primary()
     volume = bank.volume_of(isolated)
     others = [name for name in bank.trusted() if name != isolated]
@@ -37,7 +37,7 @@ def kill_with_two_branches(bank: Network) -> Branches:
 
 
 def _append_what_cannot_commit(bank: Network, interface: NodeInterface) -> None:
-    """The isolated primary takes writes until it steps down (CCF facts §9): many at once, for the others go on, too."""
+    """Write to the isolated primary until it steps down (CCF facts §9), in batches to outgrow the other branch."""
     for _ in range(10):
         try:
             bank.client.write_uncommitted(interface, 50)

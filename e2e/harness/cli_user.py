@@ -1,4 +1,4 @@
-"""A terminal in front of a cluster: nobody touches anything but `kubectl` and `kubectl ccf`."""
+"""A user who works only with `kubectl` and `kubectl ccf`."""
 
 from __future__ import annotations
 
@@ -19,21 +19,23 @@ MEMBER = "ccf-member"
 
 @dataclass(frozen=True)
 class CliUser:
-    """A terminal: a kubeconfig, and a directory with the members' keys. Members have one that may do no more than the
-    documentation says they need."""
+    """Runs the plugin with a kubeconfig and a directory of member keys.
+
+    Members use a separate kubeconfig that has only the documented RBAC permissions.
+    """
 
     bank: Network
     keys: Path
     member_kubeconfig: Path
 
     def ccf(self, *words: str) -> str:
-        """kubectl ccf; what it said, having succeeded."""
+        """Run `kubectl ccf`, assert that it succeeds, and return its output."""
         done = self.run(*words)
         assert done.returncode == 0, f"{words}: {done.stdout}\n{done.stderr}"
         return done.stdout
 
     def run(self, *words: str) -> subprocess.CompletedProcess[str]:
-        """The same, however it ends."""
+        """Run `kubectl ccf` without checking the exit code."""
         kubectl = self.bank.kubectl
         return subprocess.run(
             [sys.executable, "-m", "ccf_operator.cli", *words, "--namespace", kubectl.namespace],
@@ -46,16 +48,16 @@ class CliUser:
         )
 
     def member(self, name: str, command: str, *words: str) -> str:
-        """A command of a member whose key is in a file."""
+        """Run a command as a member whose key is in a file."""
         return self.ccf(command, self.bank.name, *words, *self.signing(name))
 
     def signing(self, name: str) -> tuple[str, ...]:
-        """The options of a member that signs with a file, and does not ask itself."""
+        """Return the options to sign with a member's key file, without a prompt."""
         keys = ("--cert", self.file(name, "cert"), "--key", self.file(name, "privk"))
         return (*keys, "--yes", "--kubeconfig", str(self.member_kubeconfig))
 
     def elsewhere(self, name: str, command: str, *words: str) -> None:
-        """The same by a member whose key only openssl reads, as if it were in an HSM."""
+        """Run a command as a member whose key only openssl reads, as if it were in an HSM."""
         file = self.keys / f"{name}-{command}"
         for old in self.keys.glob(f"{name}-{command}*"):
             old.unlink()
@@ -74,7 +76,7 @@ class CliUser:
 
 
 def prepare_cli_user(bank: Network, keys: Path) -> CliUser:
-    """The members' keys in files, as they have them."""
+    """Write the members' key files and kubeconfig to `keys`."""
     for member in bank.consortium.members:
         (keys / f"{member.name}_cert.pem").write_text(member.certificate_pem)
         (keys / f"{member.name}_privk.pem").write_text(member.key_pem)
@@ -83,7 +85,7 @@ def prepare_cli_user(bank: Network, keys: Path) -> CliUser:
 
 
 def _kubeconfig_of_a_member(bank: Network, file: Path) -> Path:
-    """Of a user that has the Role which the documentation gives to members."""
+    """Write a kubeconfig for a ServiceAccount with the Role that the documentation specifies for members."""
     [role] = re.findall(
         r"```yaml\n(.*?kind: Role\n.*?)```", (DOCS / "operate" / "member-tasks.md").read_text(), re.DOTALL
     )

@@ -1,4 +1,4 @@
-"""A client of the service: writes to the journal, remembers what was committed, and asks for it again."""
+"""A client that writes to the journal application, records the committed entries, and verifies them later."""
 
 from __future__ import annotations
 
@@ -23,10 +23,13 @@ T = TypeVar("T")
 TX_ID_HEADER = "x-ms-ccf-transaction-id"
 
 KEYS, AT_ONCE = 100, 16
-"""Of long ledgers: keys that are written over and over, and entries that are on their way at the same time."""
+"""For long ledgers: the number of keys that are overwritten repeatedly, and the limit for concurrent writes."""
 BYTES_AT_ONCE = 320_000
-"""Of large entries fewer are: a primary on a busy machine that executes them all before it hears its backups again
-takes these for lost, and steps down."""
+"""Lowers the concurrency for large entries.
+
+A primary on a busy host can execute all pending writes before it reads its backups' responses. It then considers the
+backups lost, and steps down.
+"""
 
 
 @dataclass(frozen=True)
@@ -40,26 +43,26 @@ class Written:
 
 @dataclass(frozen=True)
 class Journal:
-    """What a client asks of the service, over one connection to one node. Raises httpx.HTTPError."""
+    """The service's API over one connection to one node. The methods raise httpx.HTTPError."""
 
     http: httpx.AsyncClient
     base: str
     server_name: str
 
     async def write(self, key: str, value: str) -> Written:
-        """Write an entry; it may or may not come to be committed."""
+        """Write an entry without waiting for its commit."""
         answer = await self.ask("POST", "/app/journal", {"key": key, "value": value})
         answer.raise_for_status()
         return Written(key, value, answer.headers[TX_ID_HEADER])
 
     async def status(self, tx_id: str) -> str:
-        """What the node says of a transaction: Unknown, Pending, Committed or Invalid."""
+        """Return the status of a transaction: Unknown, Pending, Committed or Invalid."""
         answer = await self.ask("GET", f"/node/tx?transaction_id={tx_id}")
         answer.raise_for_status()
         return str(answer.json()["status"])
 
     async def has_receipt(self, tx_id: str) -> bool:
-        """Whether the node proves a transaction; not as long as it has to read its ledger for that."""
+        """Return whether the node serves a receipt. The result is False while the node reads it from the ledger."""
         answer = await self.ask("GET", f"/node/receipt?transaction_id={tx_id}")
         answer.raise_for_status()
         return answer.status_code == 200
@@ -73,13 +76,13 @@ class Journal:
         return str(answer.json()["value"])
 
     async def holds(self, entry: Written) -> bool:
-        """Whether the service knows the entry as committed and reads it back as it was written."""
+        """Return whether the entry is committed and still has the value that was written."""
         return (
             await self.status(entry.tx_id) == TransactionStatus.COMMITTED and await self.read(entry.key) == entry.value
         )
 
     async def ask(self, method: str, path: str, body: object = None) -> httpx.Response:
-        """The answer to any request, whatever its status; `body` is sent as JSON."""
+        """Send a request with `body` as JSON, and return the response without checking its status."""
         extensions = {"sni_hostname": self.server_name}
         if body is None:
             return await self.http.request(method, self.base + path, extensions=extensions)
@@ -88,9 +91,9 @@ class Journal:
 
 @asynccontextmanager
 async def connect(interface: NodeInterface, address: str, patience: float = 10) -> AsyncIterator[Journal]:
-    """A connection to a node's interface, reached at `address`. Only the service certificate it must prove is trusted.
+    """Connect to a node's interface at `address`, and trust only the interface's service certificate.
 
-    `patience` is in seconds, for each answer.
+    `request_timeout` is in seconds.
     """
     context = ssl.create_default_context(cadata=interface.service_certificate)
     async with httpx.AsyncClient(verify=context, trust_env=False, timeout=patience) as http:
@@ -99,13 +102,13 @@ async def connect(interface: NodeInterface, address: str, patience: float = 10) 
 
 @dataclass
 class Client:
-    """Talks to one node after the other; trusts only the service certificate."""
+    """A synchronous client that connects to one node for each call, and trusts only the service certificate."""
 
     committed: list[Written] = field(default_factory=list)
     count: int = 0
 
     def write(self, interface: NodeInterface, number: int = 1) -> list[Written]:
-        """Write entries and wait until each reads `Committed`; they are remembered."""
+        """Write entries, wait until each is `Committed`, and add them to `committed`."""
         entries = self.write_uncommitted(interface, number)
 
         async def all_committed(journal: Journal) -> bool:
@@ -116,7 +119,7 @@ class Client:
         return entries
 
     def write_uncommitted(self, interface: NodeInterface, number: int = 1) -> list[Written]:
-        """Write entries; nothing is waited for and nothing remembered."""
+        """Write entries without waiting for their commit or recording them."""
 
         async def write(journal: Journal) -> list[Written]:
             entries = []
@@ -128,11 +131,11 @@ class Client:
         return _converse(interface, write)
 
     def status(self, interface: NodeInterface, tx_id: str) -> str:
-        """What the node says of a transaction: Unknown, Pending, Committed or Invalid."""
+        """Return the status of a transaction: Unknown, Pending, Committed or Invalid."""
         return _converse(interface, lambda journal: journal.status(tx_id))
 
     def wait_for_receipt(self, interface: NodeInterface, tx_id: str) -> None:
-        """Have the node prove a transaction."""
+        """Wait until the node serves a receipt for the transaction."""
         eventually(
             f"{interface.pod} proves {tx_id}",
             lambda: _converse(interface, lambda journal: journal.has_receipt(tx_id)),
@@ -144,19 +147,19 @@ class Client:
         return _converse(interface, lambda journal: journal.read(key))
 
     def missing(self, interface: NodeInterface) -> list[Written]:
-        """Entries once committed that the service no longer knows as committed, or does not read back."""
+        """Return the recorded entries that are no longer committed or no longer have their value."""
         return missing(interface, self.committed)
 
 
 def status_code(interface: NodeInterface, method: str, path: str) -> int:
-    """What a node answers a stranger who sends a request without a body."""
+    """Return the HTTP status of an unauthenticated request without a body."""
     return _converse(interface, lambda journal: journal.ask(method, path)).status_code
 
 
 def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
-    """Write so many entries of `size` bytes, some at once, over the same few keys: the state stays small.
+    """Write entries of `size` bytes concurrently. They reuse a few keys, so that the state stays small.
 
-    The last is waited for by whoever writes after them. Raises aiohttp.ClientError.
+    This does not wait for the commit. To wait, commit another entry afterwards. Raises aiohttp.ClientError.
     """
     left, at_once = iter(range(entries)), max(1, min(AT_ONCE, BYTES_AT_ONCE // size))
 
@@ -167,7 +170,7 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
                 await answer.read()
 
     async def write(address: str) -> None:
-        # With httpx the client takes more processor time than the primary.
+        # With httpx, the client would use more CPU time than the primary.
         trusted = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=interface.service_certificate))
         async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
             await asyncio.gather(*(one_after_the_other(http) for _ in range(at_once)))
@@ -177,12 +180,12 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
 
 
 def commit_latencies(interface: NodeInterface, is_over: Callable[[], bool]) -> list[float]:
-    """Seconds from the writing of an entry until the node says that it is committed, for one after the other."""
+    """Write entries sequentially until `is_over()`, and return the seconds that each took to commit."""
 
     async def write(journal: Journal) -> list[float]:
         latencies = []
         while not is_over():
-            await asyncio.sleep(random.uniform(0, 0.1))  # else each is written just after a signature
+            await asyncio.sleep(random.uniform(0, 0.1))  # Otherwise, every write directly follows a signature.
             began = time.monotonic()
             entry = await journal.write("latency", "measured")
             while await journal.status(entry.tx_id) != TransactionStatus.COMMITTED and not is_over():  # noqa: ASYNC110
@@ -194,7 +197,7 @@ def commit_latencies(interface: NodeInterface, is_over: Callable[[], bool]) -> l
 
 
 def missing(interface: NodeInterface, entries: Sequence[Written]) -> list[Written]:
-    """Those of the entries that the service does not know as committed, or does not read back."""
+    """Return the entries that are not committed or do not have their value."""
 
     async def read_back(journal: Journal) -> list[Written]:
         return [entry for entry in entries if not await journal.holds(entry)]

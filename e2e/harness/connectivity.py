@@ -1,4 +1,4 @@
-"""How scenarios reach a pod's ports: by its address where pods can be reached, else through kubectl port-forward."""
+"""Connects to a pod's port, either directly by its IP address or through kubectl port-forward."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from e2e.harness.kubectl import Kubectl
 
 
 class Connectivity(Protocol):
-    """A way to a pod's port."""
+    """A method of connecting to a pod's port."""
 
     def to(self, kubectl: Kubectl, pod: str, port: int) -> AbstractContextManager[str]:
-        """`host:port` under which the pod's port can be reached while the context is open."""
+        """Yield a `host:port` that reaches the pod's port during the block."""
 
 
 class Direct:

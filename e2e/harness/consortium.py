@@ -1,4 +1,4 @@
-"""The members of the consortium at work: they hold keys that nobody else sees."""
+"""Acts as the members of the consortium. Only the test process has their private keys."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ X509_V_FLAG_NO_CHECK_TIME = 0x200000
 
 
 def by_the_clock(service_certificate: str) -> ssl.SSLContext:
-    """Trusts what the service has certified, while it is valid."""
+    """Return a TLS context that trusts the service certificate and checks validity periods."""
     return ssl.create_default_context(cadata=service_certificate)
 
 
 def by_the_key(service_certificate: str) -> ssl.SSLContext:
-    """Trusts what the service has certified, however long ago that ended."""
+    """Return a TLS context that trusts the service certificate and accepts expired certificates."""
     context = by_the_clock(service_certificate)
     context.verify_flags |= ssl.VerifyFlags(X509_V_FLAG_NO_CHECK_TIME)
     return context
@@ -44,7 +44,7 @@ def by_the_key(service_certificate: str) -> ssl.SSLContext:
 
 @dataclass(frozen=True)
 class NodeInterface:
-    """One node's client interface: where it is, what it is called, and the service certificate it must prove."""
+    """One node's client interface: its pod, its TLS server name, and the service certificate to verify it with."""
 
     kubectl: Kubectl
     connectivity: Connectivity
@@ -54,11 +54,11 @@ class NodeInterface:
     trust: Callable[[str], ssl.SSLContext] = field(default=by_the_clock)
 
     def at_any_time(self) -> NodeInterface:
-        """The same for people who also use certificates that have run out."""
+        """Return a copy that also accepts expired certificates."""
         return replace(self, trust=by_the_key)
 
     def ask(self, talk: Callable[[GovernanceClient], Awaitable[T]]) -> T:
-        """Open a client to the node for one conversation."""
+        """Connect a governance client to the node, and return the result of `operation`."""
 
         async def conversation(address: str) -> T:
             transport = httpx.AsyncHTTPTransport(
@@ -75,14 +75,14 @@ class NodeInterface:
 
 @dataclass(frozen=True)
 class Consortium:
-    """Members by name, and how many shares a recovery takes."""
+    """The members and the recovery threshold."""
 
     threshold: int = 2
     members: Sequence[GeneratedMember] = field(
         default_factory=lambda: [generate_member(name) for name in ("alice", "bob", "carol")]
     )
     operator: GeneratedMember | None = None
-    """A member without a share, in whose name the operator may propose; it is not one of `members`."""
+    """The operator member, which has no recovery share and is not in `members`."""
 
     def config_maps(self, network: str) -> list[Object]:
         """The ConfigMaps that the manifest of a network refers to: certificates, and the constitution."""
@@ -96,7 +96,7 @@ class Consortium:
         ]
 
     def references(self, network: str) -> dict[str, Any]:
-        """The part of a network's spec that names them."""
+        """Return the spec fields for the members, the constitution and the recovery threshold."""
         held = f"{network}-members"
 
         def kept(key: str) -> dict[str, Any]:
@@ -123,7 +123,7 @@ class Consortium:
         interface.ask(acknowledge)
 
     def pass_actions(self, interface: NodeInterface, actions: Sequence[Action]) -> None:
-        """One member proposes, the members vote until it is accepted."""
+        """Propose the actions as one member, and vote until the proposal is accepted."""
         interface.ask(lambda client: client.pass_proposal(self.members, actions))
 
     def open(self, interface: NodeInterface) -> None:
@@ -140,7 +140,7 @@ class Consortium:
         self.pass_actions(interface, [gov_api.set_js_app(bundle["metadata"], modules)])
 
     def accept_recovery(self, interface: NodeInterface) -> None:
-        """Accept a recovered service: what each member reads from the node itself is what it signs for."""
+        """Vote to open a recovered service, with the service identities that the node itself reports."""
 
         async def accept(client: GovernanceClient) -> None:
             network = await client.get("/node/network")
@@ -162,7 +162,7 @@ class Consortium:
         interface.ask(ballots)
 
     def submit_shares(self, interface: NodeInterface) -> int:
-        """As many members as it takes submit their shares; how many that were."""
+        """Submit shares until the threshold is reached, and return their number."""
 
         async def submit(client: GovernanceClient) -> int:
             for number, member in enumerate(self.members, 1):
@@ -180,9 +180,9 @@ class Consortium:
 
 
 def patiently(what: str, act: Callable[[], T], *, within: float = 30) -> T:
-    """Do something that CCF may refuse for a moment (an election, a certificate not yet committed).
+    """Retry an action that CCF may refuse temporarily, as during an election or before a certificate commits.
 
-    Raises NeverHappened, with the last refusal, after `within` seconds.
+    Raises NeverHappened with the last error after `within` seconds.
     """
     done: list[T] = []
 

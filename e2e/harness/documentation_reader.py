@@ -1,4 +1,4 @@
-"""A person at a terminal, who follows a page of the documentation."""
+"""Prepares the shell and the files for a scenario that follows a documentation page."""
 
 from __future__ import annotations
 
@@ -14,8 +14,7 @@ from terminal import Terminal
 
 
 def open_terminal(setting: Setting, directory: Path) -> Terminal:
-    """A shell in a directory, with kubectl set to the setting's namespace, and with what the project installs: the
-    plugin, and CCF's own tools."""
+    """Open a shell in `directory` with the plugin, CCF's tools, and kubectl set to the scenario's namespace."""
     kubectl = setting.kubectl
     kubeconfig = kubectl.kubeconfig or os.environ.get("KUBECONFIG") or str(Path.home() / ".kube/config")
     shutil.copy(kubeconfig, directory / "kubeconfig")
@@ -26,7 +25,7 @@ def open_terminal(setting: Setting, directory: Path) -> Terminal:
 
 
 def lay_out(bank: Network, directory: Path) -> None:
-    """The files of somebody who is also the network's only member: keys, and the manifests as they are in git."""
+    """Write the keys of the network's only member, and the manifests that an administrator would keep in git."""
     [member] = bank.consortium.members
     (directory / "cert.pem").write_text(member.certificate_pem)
     (directory / "key.pem").write_text(member.key_pem)

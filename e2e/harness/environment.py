@@ -1,8 +1,8 @@
-"""The cluster, the images and the operator that everything end to end runs on.
+"""Prepares the cluster, the images and the operator for end-to-end runs.
 
-By default the project's own cluster and the simulator's image, which plays `CCF_VERSION`; `CLUSTER=existing` takes the
-current kubeconfig, and `CCF_IMAGE` (with `CCF_COMMAND`) a real CCF. On an existing cluster `OPERATOR_IMAGE` names the
-operator's image, and `CLUSTER_DOMAIN` what its services' names end with where that is not `cluster.local`.
+The defaults are the local test cluster and the simulator's image for `CCF_VERSION`. `CLUSTER=existing` selects the
+current kubeconfig, and `CCF_IMAGE` (with `CCF_COMMAND`) selects real CCF. On an existing cluster, `OPERATOR_IMAGE`
+names the operator's image, and `CLUSTER_DOMAIN` replaces the DNS suffix `cluster.local`.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ Say = Callable[[str], None]
 
 
 class NotReady(Exception):
-    """The environment cannot be made ready; the message says what to do."""
+    """The environment cannot be prepared. The message explains what to do."""
 
 
 @dataclass(frozen=True)
@@ -45,14 +45,14 @@ class Environment:
     operator_image: str
 
     def uninstall(self) -> subprocess.CompletedProcess[str]:
-        """helm uninstall of the operator, however it ends."""
+        """Run `helm uninstall` for the operator without checking the exit code."""
         self.setting.faults.disturb("an uninstalled chart")
         command = [self.helm, "uninstall", RELEASE, "--namespace", OPERATOR_NAMESPACE, "--timeout", "60s"]
         environment = self.setting.kubectl.environment()
         return subprocess.run(command, capture_output=True, text=True, env=environment, check=False)
 
     def set_chart_value(self, name: str, value: object) -> None:
-        """Upgrade the operator's chart with one more value; `install` takes it back."""
+        """Upgrade the operator's release with one additional value. `install` reverts it."""
         self.setting.faults.disturb("another revision of the chart")
         command = [self.helm, "upgrade", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE, "--reuse-values"]
         environment = self.setting.kubectl.environment()
@@ -61,7 +61,7 @@ class Environment:
         assert done.returncode == 0, done.stderr
 
     def grant_secret(self, namespace: str, secret: str) -> None:
-        """Apply what the chart makes of one of `operatorMembers`: the release, which all scenarios share, stays."""
+        """Apply the chart's RBAC objects for one `operatorMembers` entry, without changing the shared release."""
         value = f"operatorMembers={json.dumps([{'namespace': namespace, 'secret': secret}])}"
         command = [self.helm, "template", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE, "--set-json", value]
         rights = _output([*command, "--show-only", "templates/operator-members.yaml"])
@@ -74,14 +74,14 @@ class Environment:
 
     @property
     def operator(self) -> Operator:
-        """The operator, to be handled from outside."""
+        """Controls the operator's Deployment."""
         return Operator(self.setting.kubectl.within(OPERATOR_NAMESPACE), self.setting.faults)
 
 
 def prepare(say: Say) -> Environment:
-    """Bring up the cluster, build and load images, install the operator from its chart; only what is missing.
+    """Start the cluster, build and load the images, and install the operator's chart. Completed steps are skipped.
 
-    Raises NotReady with what to do.
+    Raises NotReady with instructions.
     """
     existing = os.environ.get("CLUSTER") or "own"
     if existing not in ("own", "existing"):
@@ -129,7 +129,7 @@ def existing_setting(kubectl: Kubectl, image: str) -> Setting:
 
 
 def _pull_everywhere(setting: Setting) -> None:
-    """Have every machine pull the CCF image, which may take longer than any scenario waits for a pod."""
+    """Pull the CCF image on every Kubernetes node. A pull can take longer than a scenario waits for a pod."""
     kubectl, name = setting.kubectl.within(OPERATOR_NAMESPACE), "e2e-ccf-image"
     labels = {"app": name}
     sleep = {"name": "sleep", "image": setting.image, "command": ["/bin/sh", "-c", "exec sleep 86400"]}
@@ -149,9 +149,9 @@ def _command() -> tuple[str, ...]:
 
 
 def simulator_image(version: str | None = None) -> str:
-    """Build and load the simulator's image that plays a version of CCF, such as 7.0.24; its full name.
+    """Build and load the simulator's image for a CCF version, such as 7.0.24, and return its full name.
 
-    Without a version the one that is its Dockerfile's default.
+    Without a version, the Dockerfile's default applies.
     """
     dockerfile = ROOT / "tests" / "simulator" / "Dockerfile"
     if not version:
@@ -160,7 +160,7 @@ def simulator_image(version: str | None = None) -> str:
 
 
 def install_checkout(environment: Environment, checkout: Path, tag: str = "earlier") -> None:
-    """Build the operator of another checkout, and install it by its own chart; `install` takes that back."""
+    """Build the operator of another checkout, and install it with that checkout's chart. `install` reverts it."""
     image = _image(f"ccf-operator:{tag}", checkout / "Dockerfile", context=checkout)
     install(replace(environment, operator_image=image), checkout / CHART.relative_to(ROOT))
 
@@ -172,7 +172,7 @@ def _image(name: str, dockerfile: Path, *arguments: str, context: Path = ROOT) -
 
 
 def install(environment: Environment, chart: Path = CHART) -> None:
-    """Install the operator, or upgrade it to the chart as it is. Raises NotReady."""
+    """Install or upgrade the operator from the chart. Raises NotReady."""
     environment.setting.faults.disturb("another revision of the chart")
     repository, _, tag = environment.operator_image.rpartition(":")
     command = [
@@ -212,7 +212,7 @@ def install(environment: Environment, chart: Path = CHART) -> None:
 
 
 def _image_content(image: str) -> str:
-    """Something that changes with the image's content, so that a new one under the same tag is rolled out."""
+    """Return an identifier of the image's content, so that a rebuilt image with the same tag is rolled out."""
     if os.environ.get("CLUSTER") == "existing":
         return image
     archive = _output([str(CLUSTER), "image", "build", OPERATOR_IMAGE, str(ROOT), "--file", str(ROOT / "Dockerfile")])

@@ -1,4 +1,4 @@
-"""Breaking things from outside: on the project's own cluster by its commands, on another by what kubectl can do."""
+"""Injects faults, with the `cluster` command on the local test cluster and with kubectl on an existing cluster."""
 
 from __future__ import annotations
 
@@ -22,45 +22,45 @@ NO_NEW_PODS = "ccf.dev/e2e:NoSchedule"
 
 
 class NotAlone(AssertionError):
-    """A scenario that runs beside others was about to disturb them."""
+    """A scenario that is not marked `alone` tried to change something that all scenarios share."""
 
 
 class Company:
-    """Whether other scenarios run on the cluster meanwhile."""
+    """Prevents a scenario from disturbing other scenarios that run concurrently."""
 
     alone: bool = True
 
     def disturb(self, what: str) -> None:
-        """Called before anything that all scenarios share is touched. Raises NotAlone unless there is but one."""
+        """Call this before changing anything that scenarios share. Raises NotAlone if others may be running."""
         if not self.alone:
             raise NotAlone(f"{what} would disturb the scenarios beside this one: mark it @pytest.mark.alone")
 
 
 class Faults(Protocol):
-    """What can be broken; where the cluster gives no way, the scenario is skipped and the summary says why."""
+    """The available faults. If the cluster does not support a fault, the scenario is skipped with the reason."""
 
     alone: bool
 
     def disturb(self, what: str) -> None:
-        """Called before anything that all scenarios share is touched. Raises NotAlone unless there is but one."""
+        """Call this before changing anything that scenarios share. Raises NotAlone if others may be running."""
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
-        """End the process of a container of each pod, all in the same instant; the pods stay."""
+        """Kill the container's process in all these pods simultaneously, without deleting the pods."""
 
     def freeze(self, kubectl: Kubectl, pod: str, container: str = "ccf") -> None:
-        """Stop the process of a container where it is: it neither answers nor ends."""
+        """Suspend a container's process, so that it neither responds nor exits."""
 
     def thaw(self, kubectl: Kubectl, pod: str) -> None:
-        """Let a frozen process go on as if nothing had been."""
+        """Resume a frozen process."""
 
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
-        """Let no packet pass between these pods and those."""
+        """Drop all packets between `pods` and `others`."""
 
     def join_up(self) -> None:
-        """Let packets pass between all pods again."""
+        """Remove all partitions."""
 
     def cut_api(self, machine: str = "all") -> None:
-        """Cut kubelets off from the API server while their pods go on."""
+        """Disconnect kubelets from the API server. Their pods keep running."""
 
     def restore_api(self, machine: str = "all") -> None:
         """Let kubelets reach the API server again."""
@@ -72,71 +72,71 @@ class Faults(Protocol):
         """Boot these Kubernetes nodes, or `all`, with the volumes that they had."""
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
-        """A person's word that a machine is off and stays off: nothing of it runs."""
+        """Add the out-of-service taint, with which an administrator declares that a Kubernetes node stays off."""
 
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
-        """These machines get no new pods meanwhile. Unlike a cordon, it is no sign of a drain."""
+        """Keep new pods off these Kubernetes nodes during the block. Unlike a cordon, this does not signal a drain."""
 
     def restart_kubelet(self, machine: str) -> None:
-        """End a machine's kubelet and start it anew: it decides again about every pod. Processes go on meanwhile."""
+        """Restart a kubelet, which then repeats the admission of every pod. Containers keep running meanwhile."""
 
     def save_objects(self) -> None:
-        """Keep what the API server holds now: a backup of etcd."""
+        """Back up etcd."""
 
     def restore_objects(self) -> None:
-        """Let the API server hold what was kept last, and nothing that came after."""
+        """Restore the latest etcd backup, which discards all later changes."""
 
     def small_volumes(self, size: str) -> str:
-        """Offer volumes of a size such as `4m` on each machine; the StorageClass of theirs."""
+        """Provide volumes of a size such as `4m` on each Kubernetes node, and return their StorageClass."""
 
     def ext4_volumes(self) -> str:
         """Offer volumes that lose their unsynced writes in a power cut, and return their StorageClass."""
 
     def csi_classes(self) -> tuple[str, str]:
-        """Offer volumes that have snapshots; their StorageClass, and the VolumeSnapshotClass."""
+        """Provide volumes that support snapshots, and return their StorageClass and VolumeSnapshotClass."""
 
     def resize(self, kubectl: Kubectl, claim: str, size: str) -> None:
-        """Give a small volume another size, with what is on it."""
+        """Resize a small volume and keep its files."""
 
     def fill(self, kubectl: Kubectl, claim: str) -> None:
-        """Leave no byte free on a small volume."""
+        """Use up all free space on a small volume."""
 
     def drain(self, kubectl: Kubectl, claim: str) -> None:
-        """Free what `fill` took."""
+        """Release the space that `fill` used."""
 
     def another_name(self, image: str) -> str:
-        """A second name that pods may use for an image."""
+        """Tag an image with a second name, and return that name."""
 
     def volume_path(self, kubectl: Kubectl, claim: str) -> Path:
-        """Where a volume's files are, to look at them or to put others there."""
+        """Return the host directory of a volume, for reading or replacing its files."""
 
     def wipe(self, kubectl: Kubectl, claim: str) -> None:
-        """Lose everything on a volume."""
+        """Delete all files on a volume."""
 
     def flip(self, kubectl: Kubectl, claim: str, pattern: str, offset: int) -> None:
         """Invert one byte of each file that matches; a negative offset counts from the end."""
 
     def truncate(self, kubectl: Kubectl, claim: str, pattern: str, size: int) -> None:
-        """Cut each file that matches to a size; a negative one cuts so many bytes off the end."""
+        """Truncate each matching file to `size`. A negative size removes that many bytes from the end."""
 
     def remove(self, kubectl: Kubectl, claim: str, pattern: str) -> None:
         """Remove each file that matches."""
 
     def heal(self) -> None:
-        """Undo whatever is still broken: machines, processes, packets."""
+        """Undo all remaining power cuts, freezes and network faults."""
 
     def recycle_volumes(self) -> None:
-        """Offer volumes again whose claims are gone."""
+        """Make the volumes of deleted PVCs available again."""
 
 
 @dataclass
 class OwnCluster(Company):
-    """The project's own cluster: everything can be broken. It keeps what is, so that healing costs what it must."""
+    """The local test cluster, which supports every fault. It tracks active faults, so that `heal` undoes only those."""
 
     _frozen: dict[str, tuple[Kubectl, str]] = field(default_factory=dict)
-    """By pod: of which namespace, and which of its containers."""
+    """The namespace's kubectl and the frozen container, by pod name."""
     _parted: set[str] = field(default_factory=set)
-    """Namespaces that packets are dropped for."""
+    """The namespaces that have a partition."""
     _cut: bool = False
     _off: set[str] = field(default_factory=set)
     _out_of_service: dict[str, Kubectl] = field(default_factory=dict)
@@ -208,7 +208,7 @@ class OwnCluster(Company):
         _cluster("etcd", "restore", KEPT)
 
     def small_volumes(self, size: str) -> str:
-        self.disturb("an offer of small volumes")  # another size for all of them
+        self.disturb("an offer of small volumes")  # This changes the size of all small volumes.
         _cluster("volume", "small", "--size", size)
         return "small"
 
@@ -264,7 +264,7 @@ class OwnCluster(Company):
 
 
 class OtherCluster(Company):
-    """Any cluster: what kubectl can do."""
+    """An existing cluster, which supports only the faults that kubectl can inject."""
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
         # Process 1 cannot get SIGKILL from inside its container. CCF survives SIGTERM with `ignore_first_sigterm`.

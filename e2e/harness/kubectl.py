@@ -1,4 +1,4 @@
-"""kubectl, as a user has it."""
+"""A wrapper around kubectl."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ Object = dict[str, Any]
 
 
 class KubectlFailed(Exception):
-    """kubectl said no; the message is what it said."""
+    """kubectl failed. The message is its error output."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Kubectl:
         return (f"--context={self.context}",) if self.context else ()
 
     def within(self, namespace: str) -> Kubectl:
-        """The same in another namespace."""
+        """Return a copy for another namespace."""
         return Kubectl(self.program, self.kubeconfig, namespace, self.context)
 
     def environment(self) -> dict[str, str]:
@@ -45,7 +45,7 @@ class Kubectl:
         return {**os.environ, **({"KUBECONFIG": self.kubeconfig} if self.kubeconfig else {})}
 
     def run(self, *arguments: str, stdin: str | None = None, timeout: float = 60) -> str:
-        """Run kubectl; its output. Raises KubectlFailed with what it said on the error stream."""
+        """Run kubectl and return its output. Raises KubectlFailed with its error output."""
         done = subprocess.run(
             [self.program, *self.context_flags, "--namespace", self.namespace, *arguments],
             input=stdin,
@@ -60,7 +60,7 @@ class Kubectl:
         return done.stdout
 
     def shell(self, command: str) -> str:
-        """Run a command line as a person would in a shell that finds kubectl; its output. Raises KubectlFailed."""
+        """Run a shell command with kubectl on the PATH, and return its output. Raises KubectlFailed."""
         places = f"{Path(self.program).parent}{os.pathsep}{os.environ.get('PATH', '')}"
         environment = {**self.environment(), "PATH": places}
         done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, env=environment, check=False)
@@ -69,18 +69,18 @@ class Kubectl:
         return done.stdout
 
     def apply(self, *manifests: Mapping[str, Any]) -> str:
-        """kubectl apply of these objects."""
+        """Apply the objects."""
         return self.run("apply", "--filename", "-", stdin=yaml.safe_dump_all(manifests))
 
     def get(self, kind: str, name: str) -> Object:
-        """One object. Raises KubectlFailed if it is not there."""
+        """Return one object. Raises KubectlFailed if it does not exist."""
         return self._require(kind, name)
 
     def poller(self, kind: str, name: str) -> Callable[[], Object]:
-        """A `get` to be called again and again: first the object as it is, then never an older one than before.
+        """Return a `get` function for polling. The first read is current, and later reads never go back in time.
 
-        The API server answers the latter from its watch cache. To read a CCFNetwork from etcd, and to prune and default
-        it by its schema, takes it several times as long.
+        The API server serves the later reads from its watch cache. Reading a CCFNetwork from etcd takes several times
+        as long, because the server then prunes it and applies the schema's defaults.
         """
         not_older: dict[str, str] = {}
 
@@ -92,21 +92,21 @@ class Kubectl:
         return get
 
     def list(self, kind: str, selector: str = "") -> list[Object]:
-        """All objects of a kind, or of several with commas between, or those that a label selector picks."""
+        """Return the objects of one or more comma-separated kinds, optionally filtered by a label selector."""
         return [item for one in kind.split(",") for item in self._require(one, labelSelector=selector)["items"]]
 
     def names(self, kind: str, selector: str = "") -> set[str]:
-        """The names of the same."""
+        """Return the names of the objects that `list` returns."""
         return {item["metadata"]["name"] for item in self.list(kind, selector)}
 
     def delete(self, kind: str, names: Iterable[str], *options: str, timeout: float = 120) -> None:
-        """kubectl delete; what is not there is no error."""
+        """Delete the objects, and ignore those that do not exist."""
         chosen = list(names)
         if chosen:
             self.run("delete", kind, *chosen, "--ignore-not-found", *options, timeout=timeout)
 
     def exists(self, kind: str, name: str) -> bool:
-        """Whether an object is there."""
+        """Return whether an object exists."""
         return self._read(kind, name) is not None
 
     def _require(self, kind: str, name: str = "", **query: str) -> Object:

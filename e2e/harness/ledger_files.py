@@ -1,4 +1,4 @@
-"""Files of ledgers on volumes that the scenarios reach."""
+"""Replaces ledger files on volumes that are accessible from this host."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from e2e.harness.network import Network
 
 
 def replace_files(ledger: Path, other: Path) -> None:
-    """Put the files of another ledger in the place of this one's, owned by whoever owns its directory."""
+    """Replace the files in `ledger` with those in `other`. The copies get the owner of `ledger`."""
     owner = ledger.stat()
     for file in ledger.iterdir():
         file.unlink()
@@ -21,9 +21,9 @@ def replace_files(ledger: Path, other: Path) -> None:
 
 
 def leave_on_volumes(network: Network, given: Mapping[str, Sequence[Path]], service_certificate: str) -> None:
-    """Delete a new network, and leave its volumes as another hand would: with the files of another service.
+    """Delete a new network, and import the files of another service onto its volumes.
 
-    `given` has, for each volume, the directories whose files replace those of the same name in its first generation.
+    `given` lists source directories for each volume. Each replaces the directory of that name in the first generation.
     """
     network.delete()
     annotation = f"ccf.dev/recovery={json.dumps({'serviceCertificate': service_certificate})}"

@@ -1,4 +1,4 @@
-"""A network under test, seen and handled as its user does: manifests, kubectl, the CCF API."""
+"""Controls a network under test as a user does: with manifests, kubectl and the CCF API."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from e2e.harness.writer import Writer
 from required_actions import node_ids_to_remove, nodes_to_trust, required
 
 PRESENT = ("phase", "reason", "message", "nextStep", "conditions", "obstacles", "quorum", "attempt", "orphanedVolumes")
-"""Fields of the status that say what is; the others keep what was."""
+"""The status fields that describe the current state. The other fields hold history."""
 
 
 @dataclass(frozen=True)
 class Setting:
-    """What a network runs on: the cluster, the CCF image, and how to break things."""
+    """The cluster, the CCF image and the fault injector for a network."""
 
     kubectl: Kubectl
     connectivity: Connectivity
@@ -39,7 +39,7 @@ class Setting:
 
 
 def bent(setting: Setting, script: str) -> list[str]:
-    """The command of a node that runs a piece of shell script first."""
+    """Return a node command that runs a shell script before CCF."""
     command = [*setting.command] or ["/opt/ccf/bin/js_generic"]  # the API's default
     return ["/bin/sh", "-c", f'{script}; exec "$@"', *command[:1], *command]
 
@@ -52,12 +52,12 @@ def reports_full_disk(text: str) -> bool:
 
 
 def _reported(status: dict[str, Any]) -> NeverHappened:
-    """For `eventually`, which goes on asking, and tells the last error when its time is up."""
+    """Return an error that summarises the status. `eventually` retries, and reports the last error on timeout."""
     return NeverHappened(f"{status.get('phase')}, {status.get('reason')}: {status.get('message')}")
 
 
 WHOLE = frozenset({"Recovered", "Surpassed"})
-"""Results of candidates whose ledgers are whole: of those that recover the same the first suffices."""
+"""The results of candidates with intact ledgers. Among equal ledgers, only the first needs to recover."""
 
 
 @dataclass
@@ -88,11 +88,11 @@ class Network:
         return {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFNetwork", "metadata": {"name": self.name}, "spec": spec}
 
     def create(self) -> None:
-        """kubectl apply of the ConfigMaps and the network."""
+        """Apply the ConfigMaps and the CCFNetwork."""
         self.kubectl.apply(*self.consortium.config_maps(self.name), self.manifest())
 
     def delete(self) -> None:
-        """kubectl delete of the network, until the pods of its nodes are gone; its volumes stay."""
+        """Delete the CCFNetwork, and wait until its node pods are gone. Its volumes remain."""
         self.kubectl.delete("ccfnetwork", [self.name])
         eventually("its pods are gone", lambda: not self.pods(), within=60)
 
@@ -103,23 +103,23 @@ class Network:
         return with_surpassed_results(self.object().get("status") or {})
 
     def put_back_status(self, status: dict[str, Any]) -> None:
-        """kubectl replace of the status by another, one of before for instance."""
+        """Replace the status, for example with an earlier one."""
         found = self.object()
         found["metadata"].pop("resourceVersion")
         self.kubectl.run("replace", "--subresource=status", "-f", "-", stdin=json.dumps({**found, "status": status}))
 
     def patch_status(self, **fields: Any) -> None:
-        """kubectl patch of fields of the status."""
+        """Patch fields of the status."""
         patch = json.dumps({"status": fields})
         self.kubectl.run("patch", "ccfnetwork", self.name, "--subresource=status", "--type=merge", "-p", patch)
 
     def wait_for_phase(self, *phases: str, within: float = 120) -> dict[str, Any]:
-        """The status once the network is in one of these phases."""
+        """Wait until the network is in one of these phases, and return the status."""
         what = f"phase {' or '.join(phases)} of {self.name}"
         return self.wait_for(what, lambda status: status.get("phase") in phases, within)
 
     def wait_for(self, what: str, check: Any, within: float = 120) -> dict[str, Any]:
-        """The status once `check(status)` is true. Raises NeverHappened with what the network said last."""
+        """Wait until `check(status)` is true, and return the status. Raises NeverHappened with the last message."""
         poll = self.kubectl.poller("ccfnetwork", self.name)
 
         def checked() -> dict[str, Any]:
@@ -131,7 +131,7 @@ class Network:
         return eventually(what, checked, within=within)
 
     def pods(self) -> list[Object]:
-        """Those of its nodes."""
+        """Return the pods of the network's nodes."""
         return self.kubectl.list("pods", f"ccf.dev/network={self.name},ccf.dev/node")
 
     def volumes(self) -> set[str]:
@@ -145,7 +145,7 @@ class Network:
         return sorted(record["name"] for record in self.records() if record.get("serving") and "backfill" not in record)
 
     def trusted(self) -> list[str]:
-        """Nodes that are part of the service and have not ended."""
+        """Return the nodes that have joined the service and have not terminated."""
         return sorted(
             r["name"] for r in self.records() if r.get("joinedAt") and not r.get("ended") and not r.get("stop")
         )
@@ -159,7 +159,7 @@ class Network:
         return str(self.record(node)["volume"])
 
     def machine_of(self, node: str) -> str:
-        """The machine that a node runs on."""
+        """Return the Kubernetes node on which a CCF node runs."""
         return str(self.kubectl.get("pod", node)["spec"]["nodeName"])
 
     def uids(self) -> set[str]:
@@ -167,23 +167,23 @@ class Network:
         return {pod["metadata"]["uid"] for pod in self.pods()}
 
     def wait_for_winner(self, within: float = 90) -> dict[str, Any]:
-        """The attempt, once its winner is chosen."""
+        """Wait until a winner is chosen, and return the attempt."""
         status = self.wait_for("a winner is chosen", lambda s: (s.get("attempt") or {}).get("winner"), within)
         attempt: dict[str, Any] = status["attempt"]
         return attempt
 
     def kill(self, *nodes: str) -> None:
-        """End the CCF processes of these nodes, all in the same instant."""
+        """Kill the CCF processes of these nodes simultaneously."""
         self.setting.faults.kill_process(self.kubectl, *nodes)
 
     def lose_all_volumes_but(self, left: str) -> None:
-        """End all nodes and wipe their volumes, but for one. The operator should be away, or it is faster."""
+        """Kill all nodes, and wipe all volumes except one. Stop the operator first, or it acts before the wipe."""
         self.kill(*self.trusted())
         for volume in self.volumes() - {left}:
             self.setting.faults.wipe(self.kubectl, volume)
 
     def approve_if_asked(self) -> None:
-        """Approve, if what is known of the disks has a person asked before a winner is chosen."""
+        """Wait until the recovery chooses a winner or requires approval. Approve it in the second case."""
         status = self.wait_for(
             "a recovery has come to a choice",
             lambda s: (s.get("attempt") or {}).get("winner") or s.get("reason") == "ApprovalRequired",
@@ -197,7 +197,7 @@ class Network:
         return bool(self.decide("Approve", self.status()["attempt"]["token"])["status"]["state"] == "Applied")
 
     def approve_as_told(self) -> dict[str, Any]:
-        """Run the command that the status gives for a person who approves; the attempt as that person saw it."""
+        """Run the approval command from the status, and return the attempt as it was shown for approval."""
         attempts: list[dict[str, Any]] = []
 
         def approved() -> bool:
@@ -212,7 +212,7 @@ class Network:
         return attempts[-1]
 
     def decide(self, action: str, token: str, volume: str | None = None) -> Object:
-        """Make a decision about the recovery; the decision once the operator has answered it."""
+        """Create a CCFRecoveryDecision, and return it after the operator has processed it."""
         spec = {"network": self.name, "token": token, "action": action, **({"volume": volume} if volume else {})}
         metadata = {"generateName": f"{self.name}-{action.lower()}-"}
         kind = {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFRecoveryDecision"}
@@ -222,7 +222,7 @@ class Network:
         return self._answered(made.strip().partition("/")[2])
 
     def adopt(self, within: float = 120) -> None:
-        """Say that the volumes are this network's, once the operator has read them and offers that."""
+        """Wait until the operator has scanned the orphaned volumes, and adopt them."""
         offered = self.wait_for("adoption is offered", lambda s: (s.get("orphanedVolumes") or {}).get("token"), within)
         answer = self.decide("Adopt", str(offered["orphanedVolumes"]["token"]))
         assert answer["status"]["state"] == "Applied", answer["status"]["message"]
@@ -233,7 +233,7 @@ class Network:
         return dict(found[0]) if found else {}
 
     def words(self) -> str:
-        """What the status says to a person now, of the network, its nodes and the attempt in progress."""
+        """Return the status of the network, its nodes and the current attempt as text, without the history."""
         status = self.status()
         now = {key: status.get(key) for key in PRESENT}
         notes = [{key: record.get(key) for key in ("name", "note", "ended")} for record in status.get("nodes") or []]
@@ -248,7 +248,7 @@ class Network:
         return self.kubectl.list("pvc", f"ccf.dev/network={self.name}")
 
     def living(self) -> set[str]:
-        """UIDs of pods in which a CCF process runs, that nobody has asked to end."""
+        """Return the UIDs of the pods that run a CCF process and are not being deleted."""
         pods = [pod for pod in self.pods() if not pod["metadata"].get("deletionTimestamp")]
         return {pod["metadata"]["uid"] for pod in pods if _runs(pod)}
 
@@ -263,7 +263,7 @@ class Network:
         return eventually(f"decision {decision} is answered", answered, within=30)
 
     def identity(self) -> dict[str, str]:
-        """What clients mount: the service certificates and what goes with them. It comes right after the status."""
+        """Return the service identity ConfigMap that clients mount. It is published just after the status."""
         return eventually("the service's identity is published", self._identity, within=30)
 
     def _identity(self) -> dict[str, str]:
@@ -283,7 +283,7 @@ class Network:
         return [self.interface(pod, certificate) for pod in self.serving() or self.trusted()]
 
     def primary(self) -> str:
-        """The node that leads, as the nodes that serve say."""
+        """Return the primary, as reported by a serving node."""
 
         def leading() -> str | None:
             primary = self.interface().ask(lambda c: c.get("/node/network"))["primary_id"]
@@ -308,21 +308,21 @@ class Network:
         return self
 
     def stop(self) -> None:
-        """Let the client rest."""
+        """Stop the background writer."""
         self.writer.stop()
 
     def committed(self) -> list[Written]:
-        """All that any client of the network saw committed."""
+        """Return every entry that a client of this network saw committed."""
         return [*self.client.committed, *self.writer.committed]
 
     def check_nothing_is_missing(self) -> None:
-        """Let the client commit some more, then read back all that it ever saw committed."""
+        """Wait for more commits, stop the writer, and assert that no committed entry is lost."""
         self.writer.wait_for_more()
         self.stop()
         assert self.missing() == []
 
     def check_only_the_told_is_missing(self, before: list[Written], recovered: str) -> list[Written]:
-        """Of all that was committed before, and since, only what is beyond the recovered TxID is lost; what that is."""
+        """Assert that the only lost entries are those in `before` after the recovered TxID, and return them."""
         told = [entry for entry in before if tx_id(entry.tx_id) > tx_id(recovered)]
         self.writer.wait_for_more()
         self.stop()
@@ -330,7 +330,7 @@ class Network:
         return told
 
     def missing(self) -> list[Written]:
-        """What was committed and cannot be read back; asked again for a while, for a backup may be late."""
+        """Return the committed entries that cannot be read. This retries briefly, because a backup can lag."""
         entries = self.committed()
         lost: list[list[Written]] = []
 
@@ -346,9 +346,9 @@ class Network:
         return lost[-1]
 
     def check_every_node_gives_receipts(self) -> None:
-        """Of what `write` has committed: the oldest, the one nearest the middle of the ledger, the last, and a new one.
+        """Check receipts for the first, middle and last entries that `write` committed, and for a new entry.
 
-        A node that lacks old files proves no new transaction either (CCF facts §14.3).
+        A node that lacks old ledger files cannot serve receipts for new transactions either (CCF facts §14.3).
         """
         self.write(1)
         written = self.client.committed
@@ -362,11 +362,11 @@ class Network:
                 self.client.wait_for_receipt(self.interface(node), entry.tx_id)
 
     def write(self, number: int = 3) -> None:
-        """A client writes and waits for the commit."""
+        """Write entries and wait until they are committed."""
         patiently("the client's entries are committed", lambda: self.client.write(self.interface(), number))
 
     def accept_recovery(self) -> dict[str, Any]:
-        """The members accept the recovered service and submit shares until it opens; the winner that they accept."""
+        """Accept the recovered service and submit the shares as the members. Return the winner."""
         winner: dict[str, Any] = self.wait_for_phase("AwaitingMembers")["attempt"]["winner"]
         interface = self.interface(winner["node"], winner["serviceCertificate"])
         patiently("the members accept", lambda: self.consortium.accept_recovery(interface))
@@ -374,13 +374,13 @@ class Network:
         return winner
 
     def let_members_recover(self, recoveries: int = 1, within: float = 120) -> dict[str, Any]:
-        """The members do what the status asks of them, as often as it asks, until the network runs on all its nodes."""
+        """Perform every member action that the status requires, until all nodes of the network are ready."""
         return self.let_members_act_until(f"{self.name} runs again", lambda s: self._runs(s, recoveries), within)
 
     def let_members_act_until(
         self, what: str, check: Callable[[dict[str, Any]], bool], within: float = 120
     ) -> dict[str, Any]:
-        """The members do what the status asks of them, as often as it asks, until `check(status)`; that status."""
+        """Perform every member action that the status requires until `check(status)` is true. Return that status."""
 
         def act() -> dict[str, Any]:
             status = self.status()
@@ -428,7 +428,7 @@ class Network:
         return f"{(opened - moment).total_seconds():.1f} s"
 
     def wait_for_recovered(self, recoveries: int = 1, within: float = 120) -> dict[str, Any]:
-        """The status once the network runs again on all its nodes, so many recoveries later."""
+        """Wait until all nodes are ready after the given number of recoveries, and return the status."""
         return self.wait_for(
             f"{self.name} runs again",
             lambda s: self._runs(s, recoveries),

@@ -1,4 +1,4 @@
-"""The operator under test, handled from outside: killed, doubled, watched."""
+"""Kills, scales and observes the operator under test."""
 
 from __future__ import annotations
 
@@ -21,43 +21,43 @@ class Operator:
     faults: Faults
 
     def kill(self) -> None:
-        """End every operator process in an instant (-9), and the pods, so that new ones start without a pause."""
+        """Kill every operator process with SIGKILL. Also delete the pods, so that new ones start immediately."""
         self.faults.disturb("an operator that is killed")
         pods = self._pods()
         for pod in pods:
-            with suppress(RuntimeError, KubectlFailed):  # ended already, or not started yet
+            with suppress(RuntimeError, KubectlFailed):  # The process has exited or has not started yet.
                 self.faults.kill_process(self.kubectl, pod, container="operator")
         self.kubectl.delete("pod", pods, "--grace-period=0", "--force", "--wait=false")
 
     def scale(self, replicas: int) -> None:
-        """Run so many operators at once, and wait until they do."""
+        """Set the number of replicas, and wait until they are ready."""
         self.ask_for(replicas)
         eventually(f"{replicas} operators run", lambda: self._counts() == (replicas, replicas), within=90)
 
     def ask_for(self, replicas: int) -> None:
-        """Have so many operators run, without waiting until they do."""
+        """Set the number of replicas without waiting."""
         self.faults.disturb("another number of operators")
         self.kubectl.run("scale", f"deployment/{DEPLOYMENT}", f"--replicas={replicas}")
 
     @contextmanager
     def away(self) -> Iterator[None]:
-        """No operator runs meanwhile: what is done to the cluster is found by the next one."""
+        """Stop the operator during the block, so that it sees the changes only afterwards."""
         self.scale(0)
         yield
         self.scale(1)
 
     def cut_off_from(self, kubectl: Kubectl, pods: Sequence[str]) -> None:
-        """Let no packet pass between the operator and these pods; it reaches the API server as before."""
+        """Drop all packets between the operator and these pods. The operator can still reach the API server."""
         self.faults.disturb("an operator that is cut off")
         ours = [f"{self.kubectl.namespace}/{pod}" for pod in sorted(self._pods())]
         self.faults.partition(kubectl, ours, pods)
 
     def leader(self) -> str:
-        """Name of the pod that holds the Lease, of several."""
+        """Return the name of the pod that holds the Lease."""
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])
 
     def lead_from(self, machine: str) -> str:
-        """Of two operators, have the one that leads run on this machine, and the other not; the pod that leads."""
+        """Place the leader on this Kubernetes node and the standby on another. Return the leader's pod."""
         leader = eventually("one of the pods leads", self._leading_pod, within=30)
         [standby] = self._pods() - {leader}
         if self._machine_of(leader) == machine:
@@ -72,7 +72,7 @@ class Operator:
 
     @contextmanager
     def frozen(self, pod: str) -> Iterator[None]:
-        """One operator stands still meanwhile, and then goes on as if nothing had been."""
+        """Suspend one operator process during the block."""
         self.faults.disturb("an operator that stands still")
         self.faults.freeze(self.kubectl, pod, container="operator")
         yield
@@ -85,7 +85,7 @@ class Operator:
         return sum(c["ready"] and c["restartCount"] == 0 for c in containers)
 
     def _leading_pod(self) -> str | None:
-        """None while there are not just two, or the Lease names one that is gone."""
+        """Return the leader, or None unless there are exactly two pods and the Lease names one of them."""
         leader, pods = self.leader(), self._pods()
         return leader if leader in pods and len(pods) == 2 else None
 
@@ -93,7 +93,7 @@ class Operator:
         return str(self.kubectl.get("pod", pod)["spec"]["nodeName"])
 
     def _replace(self, pod: str, *avoided: str) -> str:
-        """End an operator in order; the pod that is ready in its place, on none of the `avoided` machines."""
+        """Delete an operator pod gracefully. Return its ready replacement, on a Kubernetes node not in `avoided`."""
         before = self._pods()
         with self.faults.no_new_pods(self.kubectl, *avoided):
             self.kubectl.delete("pod", [pod])
@@ -105,7 +105,7 @@ class Operator:
         return self.kubectl.names("pods", "app.kubernetes.io/name=ccf-operator")
 
     def _counts(self) -> tuple[int, int]:
-        """Pods there are, those that are ending included, and pods that are ready."""
+        """Return the number of pods, including terminating ones, and the number of ready pods."""
         pods = self.kubectl.list("pods", "app.kubernetes.io/name=ccf-operator")
         ready = [c for pod in pods for c in pod["status"].get("conditions", []) if c["type"] == "Ready"]
         return len(pods), sum(c["status"] == "True" for c in ready)

@@ -17,7 +17,7 @@ SECRET = "bank-operator"
 
 @pytest.fixture
 def governed(network: NewNetwork, environment: Environment) -> NewNetwork:
-    """Opens a network whose operator has a member of its own, with a client that writes: `governed(nodes=5)`."""
+    """A factory for open networks with an operator member and a background writer."""
 
     def make(nodes: int = 3) -> Network:
         bank = network(nodes=nodes, spec={"pods": {"hostSpread": "Preferred"}})

@@ -1,4 +1,4 @@
-"""Waiting for what must come true, with a deadline and a reason that says what was seen last."""
+"""Polls conditions with a deadline. A failure reports the last result."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ T = TypeVar("T")
 
 
 class NeverHappened(AssertionError):
-    """What was waited for did not come true in time."""
+    """A condition was not met in time."""
 
 
 def eventually(what: str, check: Callable[[], T | None], *, within: float, every: float = 0.2) -> T:
-    """Ask `check` until it gives something true; NeverHappened after `within` seconds.
+    """Poll `check` until its result is true, and return it. Raises NeverHappened after `within` seconds.
 
-    Errors of `check` count as "not yet"; the last one is part of the message. The last check begins when time is up.
+    An exception in `check` causes a retry, and the message includes the last one. One final check starts after the
+    deadline.
     """
     deadline = time.monotonic() + within
     last: object = None
@@ -34,7 +35,7 @@ def eventually(what: str, check: Callable[[], T | None], *, within: float, every
 
 
 def throughout(what: str, check: Callable[[], object], *, during: float, every: float = 0.5) -> None:
-    """Ask `check` again and again for `during` seconds; NeverHappened at the first time it gives something false."""
+    """Poll `check` for `during` seconds. Raises NeverHappened as soon as its result is false."""
     deadline = time.monotonic() + during
     while time.monotonic() < deadline:
         result = check()

@@ -1,4 +1,4 @@
-"""A client that writes all the time, whatever happens to the service, and keeps what it saw committed."""
+"""A client that writes continuously, even during failures, and records the entries that it saw committed."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from e2e.harness.waiting import eventually
 PAUSE = 0.2
 """Seconds between two entries, and before another node is tried."""
 DISCOVER_NODES_EVERY = 2.0
-"""Seconds after which a client whose node fails asks anew which there are."""
+"""The minimum number of seconds before a failure makes the client refresh its list of nodes."""
 POLLED_AT_ONCE = 8
 TIMEOUT = 3.0
 
 
 @dataclass
 class Writer:
-    """Writes in a thread of its own. `interfaces` says which nodes there are now, and their service certificate."""
+    """Writes in a background thread. `interfaces` returns the current nodes with their service certificate."""
 
     interfaces: Callable[[], Sequence[NodeInterface]]
     prefix: str = "steady"
     committed: list[Written] = field(default_factory=list)
-    """Entries that some node said were `Committed`; only ever grows."""
+    """The entries that a node reported as `Committed`. The list is append-only."""
     trouble: str = ""
-    """What went wrong last."""
+    """The most recent error."""
     _committed_at: list[float] = field(default_factory=list)
     _pending: list[Written] = field(default_factory=list)
     _service: str = ""
@@ -40,19 +40,19 @@ class Writer:
     _thread: threading.Thread | None = None
 
     def start(self) -> Writer:
-        """Begin, and wait until some entries are committed: what is lost later on is not lost for want of any."""
+        """Start writing, and wait for a few commits, so that a later check for lost entries has something to check."""
         self._thread = threading.Thread(target=lambda: asyncio.run(self._run()), name=self.prefix, daemon=True)
         self._thread.start()
         return self.wait_for_more(5)
 
     def stop(self) -> None:
-        """End; entries not seen committed by now are of no account."""
+        """Stop writing. Entries that are still pending are ignored."""
         self._stopped.set()
         if self._thread is not None:
             self._thread.join()
 
     def wait_for_more(self, number: int = 2, within: float = 60) -> Writer:
-        """Wait until so many more entries are committed than are now."""
+        """Wait until `number` more entries are committed."""
         before = len(self.committed)
         eventually(
             f"{number} more entries are committed (last trouble: {self.trouble})",
@@ -62,7 +62,7 @@ class Writer:
         return self
 
     def longest_pause(self) -> float:
-        """Seconds between two commits that it saw, at most; its search for another node is part of that."""
+        """Return the longest gap between observed commits, in seconds. It includes the time to find another node."""
         return max(later - earlier for earlier, later in itertools.pairwise(self._committed_at))
 
     def __enter__(self) -> Writer:
@@ -86,7 +86,7 @@ class Writer:
                 except Exception as problem:
                     self.trouble = f"{interface.pod}: {problem!r}"
                 failed_at[interface.pod] = time.monotonic()
-                # As a Service does, it sends nothing to a pod that has gone since it last asked.
+                # Refresh the list of nodes to avoid pods that are gone, as a Service would.
                 if time.monotonic() >= discovered_at + DISCOVER_NODES_EVERY:
                     break
                 await asyncio.sleep(PAUSE)
@@ -103,7 +103,7 @@ class Writer:
         """Write through one node until it fails."""
         if interface.service_certificate != self._service:
             self._service = interface.service_certificate
-            self._pending.clear()  # of a service that is no more: nobody has said that they were committed
+            self._pending.clear()  # The previous service never reported these as committed.
         with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
             async with connect(interface, address, TIMEOUT) as journal:
                 while not self._stopped.is_set():

@@ -19,7 +19,7 @@ NewNetwork = Callable[..., Network]
 def test_recovery_completes_if_the_winner_is_killed_before_the_opening_commits(network: NewNetwork) -> None:
     """CCF before 7.0.18 cannot continue from this state (CCF facts §8.8), so the operator starts a new attempt."""
     bank = network().busy()
-    bank.kubectl.apply(bank.manifest(ledgerSignatures={"delay": "8000ms"}))  # of the nodes that are still to come
+    bank.kubectl.apply(bank.manifest(ledgerSignatures={"delay": "8000ms"}))  # Applies only to new nodes.
     bank.kill(*bank.trusted()[:2])
     winner = bank.accept_recovery()
     interface = bank.interface(winner["node"], winner["serviceCertificate"])
@@ -32,7 +32,7 @@ def test_recovery_completes_if_the_winner_is_killed_before_the_opening_commits(n
     bank.kill(winner["node"])
     version = CCFVersion.parse(bank.status()["service"]["versions"]["newest"])
     if not (survives := supports(version, Capability.OPENING_SURVIVES_ELECTION)):
-        bank.kubectl.apply(bank.manifest())  # of nodes that stay this would begin a rollout
+        bank.kubectl.apply(bank.manifest())  # If the nodes survived, this change would start a rollout.
     status = bank.let_members_recover(within=180)
     results = [past["result"] for past in status["history"]]
     if survives:

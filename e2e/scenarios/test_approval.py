@@ -1,4 +1,4 @@
-"""What cannot be excluded is shown to a person, who approves it or does not; what is lost then is what was told."""
+"""A possible data loss requires approval, and the recovery then loses only the announced entries."""
 
 from __future__ import annotations
 

@@ -61,7 +61,7 @@ def test_a_network_is_restored_from_azurite_after_its_volumes_are_deleted(
 
 
 @pytest.mark.extended
-def test_a_backup_holds_the_last_write_and_comes_back_under_another_name(
+def test_backup_includes_the_last_write_and_is_restored_under_another_name(
     governed: NewNetwork, network: NewNetwork, tmp_path: Path
 ) -> None:
     bank = governed(nodes=1)

@@ -27,7 +27,7 @@ def terminal(setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_a_network_is_recovered_by_hand_and_given_back(
+def test_manual_recovery_loses_nothing_and_the_operator_resumes_management(
     network: NewNetwork, operator: Operator, terminal: Terminal, tmp_path: Path
 ) -> None:
     page = Reading("runbooks/recover-by-hand.md", __file__)

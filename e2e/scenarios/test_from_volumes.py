@@ -18,7 +18,7 @@ from e2e.harness.tx_ids import tx_id
 NewNetwork = Callable[..., Network]
 
 FOREIGN = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf" / "ledgers"
-"""Ledgers that real CCF nodes have written, with what each recovers to."""
+"""Ledgers written by real CCF nodes, with the TxID to which each recovers."""
 WRITTEN_BY = CCFVersion.parse("7.0.0-dev5")
 
 
@@ -71,7 +71,7 @@ def test_the_intact_one_of_three_imported_ledgers_is_chosen(network: NewNetwork)
 
 
 def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, dict[str, Any]]:
-    """Put real CCF's ledgers on a network's volumes and adopt them; the candidates, once a person is asked."""
+    """Import and adopt ledgers of real CCF. Wait until approval is required, and return the candidates by ledger."""
     bank.create()
     [image] = bank.wait_for_phase("AwaitingOpen")["images"]
     if refused_candidate(CCFVersion.parse(image["version"]), WRITTEN_BY) is not None:
@@ -88,7 +88,7 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
 
 
 def _orphaned_volumes(bank: Network, what: str, check: Callable[[list[dict[str, Any]]], bool]) -> dict[str, Any]:
-    """What was found, once that is so and a decision can be made about it."""
+    """Wait until the orphaned volumes pass the check and have a decision token. Return `orphanedVolumes`."""
 
     def checked(status: dict[str, Any]) -> bool:
         found = status.get("orphanedVolumes") or {}

@@ -53,7 +53,9 @@ def variables(environment: Environment) -> Iterator[dict[str, str]]:
 
 
 @pytest.mark.alone
-def test_quickstart_uninstall_and_install(environment: Environment, variables: dict[str, str]) -> None:
+def test_documented_quickstart_uninstall_and_install_commands_succeed(
+    environment: Environment, variables: dict[str, str]
+) -> None:
     kubectl = environment.setting.kubectl.within(NAMESPACE)
     with Terminal(ROOT, variables) as terminal:
         page = Reading("get-started/quickstart.md", __file__)

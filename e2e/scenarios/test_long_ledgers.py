@@ -30,7 +30,7 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank = network(spec=SCRUBBED).busy()
     bank.write(3 * EVERY)
     _wait_for_snapshots_on_every_volume(bank)
-    old = bank.volumes()  # a fourth may be made as soon as the first node has ended
+    old = bank.volumes()  # The operator may create a fourth volume as soon as the first node terminates.
     bank.kill(*bank.trusted())
     awaiting = bank.wait_for_phase("AwaitingMembers")
     assert max(one.get("snapshot") or 0 for one in awaiting["attempt"]["candidates"]) >= EVERY
@@ -127,7 +127,7 @@ def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewN
 
 
 def _files(bank: Network, volume: str, pattern: str) -> list[Path]:
-    """Files on a volume, of all of its generations."""
+    """Return the matching files in all generations of a volume."""
     return sorted(bank.setting.faults.volume_path(bank.kubectl, volume).glob(f"gen-*/*/{pattern}"))
 
 
@@ -230,4 +230,4 @@ def test_retention_removes_old_generations_only_on_request_and_the_volume_still_
 
 
 ENTRIES, SIZE = 5000, 4000
-"""A ledger of 25 MB, with all that CCF writes around the entries."""
+"""These give a ledger of 25 MB, including CCF's overhead."""

@@ -29,14 +29,14 @@ def test_nothing_is_lost_after_etcd_is_restored_from_before_a_recovery(network: 
 
 
 def _recover(bank: Network) -> None:
-    """Lose a majority, recover, and commit more than there was."""
+    """Kill a majority, recover, and commit new entries."""
     bank.kill(*bank.trusted()[:2])
     bank.let_members_recover()
     bank.writer.wait_for_more(5)
 
 
 def _follow(bank: Network, recoveries: int) -> dict[str, Any]:
-    """Do what the status asks for until the network runs: adopt, approve, accept."""
+    """Adopt, approve and accept as the status requires, until the network runs."""
     adopted: list[str] = []
 
     def act(status: dict[str, Any]) -> bool:

@@ -35,7 +35,7 @@ def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: Ne
 
 
 def _kill_at_each_step_until(bank: Network, operator: Operator, last: tuple[str, str]) -> list[tuple[str, str]]:
-    """Kill the operator whenever the status has come to a step it was not at before, the last one included."""
+    """Kill the operator each time that the status reaches a new step, up to and including `last`."""
     killed_at: list[tuple[str, str]] = []
     deadline = time.monotonic() + 120
     while last not in killed_at:
@@ -55,7 +55,7 @@ def _step(status: dict[str, Any]) -> tuple[str, str] | None:
 
 @pytest.fixture
 def two_operators(environment: Environment) -> Iterator[Operator]:
-    """An operator that leads and one that stands by, on different machines."""
+    """A leader and a standby operator, on different Kubernetes nodes."""
     environment.set_chart_value("replicas", 2)
     yield environment.operator
     install(environment)
@@ -63,7 +63,7 @@ def two_operators(environment: Environment) -> Iterator[Operator]:
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_a_machine_lost_with_the_operator_and_a_majority(
+def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
     bank = network(spec={"recovery": {"quorumLossWindow": "3s", "startDeadline": "10s"}}).busy()
@@ -94,7 +94,7 @@ def test_a_machine_lost_with_the_operator_and_a_majority(
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_a_leader_frozen_past_its_lease_does_no_harm_when_it_goes_on(
+def test_leader_frozen_past_its_lease_does_not_disrupt_the_recovery_when_it_resumes(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
     bank = network().busy()

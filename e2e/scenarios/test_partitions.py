@@ -1,4 +1,4 @@
-"""Nodes that cannot reach each other are not lost: a partition is never recovered."""
+"""A network partition never causes a recovery, because the nodes are still running."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from e2e.harness.waiting import eventually, throughout
 NewNetwork = Callable[..., Network]
 
 IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
-"""The sooner a suspicion is announced, the sooner a scenario sees that it stays one."""
+"""A short window lets the scenario see sooner that a suspected loss of quorum causes no recovery."""
 LONG = 12.0
-"""Seconds a fault is watched: several election timeouts, and several of the windows above."""
+"""How long the fault is observed. This covers several election timeouts and quorum loss windows."""
 
 
 @pytest.mark.quick
-def test_a_majority_cut_into_pieces_is_suspected_and_never_recovered(network: NewNetwork) -> None:
+def test_partition_without_quorum_is_reported_but_starts_no_recovery(network: NewNetwork) -> None:
     bank = network(spec=IMPATIENT).busy()
     before = bank.uids()
     one, two, _ = bank.trusted()

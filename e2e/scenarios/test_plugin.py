@@ -1,4 +1,4 @@
-"""People at their keyboards: nobody touches anything but `kubectl` and `kubectl ccf`."""
+"""An administrator and the members open and recover a network with only `kubectl` and `kubectl ccf`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NewNetwork = Callable[..., Network]
 
 
 @pytest.mark.extended
-def test_from_nothing_to_open_through_a_loss_that_needs_approval_to_open_again(
+def test_plugin_opens_a_network_approves_a_loss_refuses_a_fork_and_reopens_the_service(
     network: NewNetwork, tmp_path: Path
 ) -> None:
     bank = network()
@@ -87,7 +87,7 @@ def _shares(status: dict[str, Any]) -> dict[str, Any]:
 
 
 def _offer_a_fork(bank: Network, winner: dict[str, Any]) -> None:
-    """A second `Recover` pod, made by a person from the winner's pod and a copy of the ledger it recovered."""
+    """Create a second `Recover` pod manually, from the winner's pod and a copy of its ledger."""
     kubectl = bank.kubectl
     ledger = bank.setting.faults.volume_path(kubectl, winner["volume"]) / "gen-0" / "ledger"
     files = {file.name: base64.b64encode(file.read_bytes()).decode() for file in ledger.iterdir() if file.is_file()}
@@ -113,7 +113,7 @@ def _offer_a_fork(bank: Network, winner: dict[str, Any]) -> None:
 
 
 def _forged(raw: Object, node: str) -> Object:
-    """The object under the fork's name, without what ties it to the operator."""
+    """Return a copy of the object with the fork's name, and without the metadata that links it to the operator."""
     made: Object = json.loads(json.dumps(raw).replace(node, "bank-fork"))
     kept = {name: made["metadata"][name] for name in ("name", "labels") if name in made["metadata"]}
     made["metadata"] = kept
@@ -122,6 +122,6 @@ def _forged(raw: Object, node: str) -> Object:
 
 
 def _photograph(at: CliUser, name: str) -> None:
-    """Keep what a person saw, where somebody wants to look at it afterwards."""
+    """Save the output of `kubectl ccf status` in the directory `KEYBOARD_PICTURES`, if that variable is set."""
     if directory := os.environ.get("KEYBOARD_PICTURES"):
         Path(directory, f"{name}.txt").write_text(at.ccf("status", "bank"))

@@ -1,4 +1,4 @@
-"""Pods that never become a node: people read why, and a corrected spec replaces them."""
+"""The status explains why a pod cannot start, and a corrected spec replaces the pod."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ NO_IMAGE = "registry.invalid/nobody/ccf:1"
 
 
 @pytest.mark.extended
-def test_no_recovery_waits_for_an_image_that_cannot_be_pulled(network: NewNetwork) -> None:
+def test_recovery_completes_when_the_new_image_cannot_be_pulled(network: NewNetwork) -> None:
     bank = network().busy()
     bank.kubectl.apply(bank.manifest(image=NO_IMAGE))
     bank.kill(*bank.trusted()[:2])

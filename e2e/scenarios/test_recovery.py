@@ -14,7 +14,7 @@ NewNetwork = Callable[..., Network]
 
 
 @pytest.mark.quick
-def test_the_greater_view_wins_though_its_seqno_is_smaller(network: NewNetwork) -> None:
+def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(network: NewNetwork) -> None:
     bank = network().busy()
     branches = kill_with_two_branches(bank)
     chosen = bank.wait_for_winner()

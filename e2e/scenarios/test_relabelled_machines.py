@@ -1,4 +1,4 @@
-"""A machine loses a label that its pods ask for, and its kubelet is restarted: it rejects pods whose processes run."""
+"""A restarted kubelet rejects running pods, because its Kubernetes node no longer matches their node selector."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LABEL = "ccf.dev/e2e-pool"
 
 @pytest.fixture
 def pool(setting: Setting) -> Iterator[str]:
-    """All machines bear a label of the scenario's own; its value."""
+    """Add a label to all Kubernetes nodes, and yield its value, which is unique to this scenario."""
     value = setting.kubectl.namespace[-20:].strip("-")
     setting.kubectl.run("label", "node", "--all", f"{LABEL}={value}", "--overwrite")
     yield value
@@ -27,7 +27,7 @@ def pool(setting: Setting) -> Iterator[str]:
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_machines_that_reject_the_pods_they_run(network: NewNetwork, pool: str) -> None:
+def test_network_recovers_after_restarted_kubelets_reject_running_pods(network: NewNetwork, pool: str) -> None:
     bank = network(spec={"pods": {"nodeSelector": {LABEL: pool}}}).busy()
     lost = bank.trusted()[:2]
     machines = [bank.machine_of(node) for node in lost]
@@ -53,8 +53,11 @@ def test_machines_that_reject_the_pods_they_run(network: NewNetwork, pool: str) 
 
 
 def _follow_to_the_proof(bank: Network, rejected: list[str]) -> dict[str, Any]:
-    """The status once both ends are proven. A kubelet reports them by itself, or not before the pods are deleted: which
-    of them, is a race within it (seen of 1.34). Then a person is told to delete them."""
+    """Wait until both nodes are proven to have terminated, and return the status.
+
+    Depending on a race in the kubelet (observed in 1.34), it reports a termination either automatically or only after
+    the pod is deleted. In the second case, the status requires an administrator to delete the pod.
+    """
     deleted: set[str] = set()
 
     def act(status: dict[str, Any]) -> bool:
@@ -69,5 +72,5 @@ def _follow_to_the_proof(bank: Network, rejected: list[str]) -> dict[str, Any]:
 
 def _reason(bank: Network, node: str) -> str:
     if not bank.kubectl.exists("pod", node):
-        return "NodeAffinity"  # rejected, ended and let go since
+        return "NodeAffinity"  # The pod was already rejected, terminated and removed.
     return str(bank.kubectl.get("pod", node)["status"].get("reason", ""))

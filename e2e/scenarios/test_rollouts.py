@@ -68,7 +68,7 @@ def test_nodes_that_crash_after_they_have_joined_are_rolled_back(governed: NewNe
         return len(set(bank.trusted()) - before) >= 2
 
     bank.wait_for("two nodes are replaced", two_are_replaced, within=200)
-    with suppress(KubectlFailed):  # the container may end before the command has
+    with suppress(KubectlFailed):  # The container may exit before the command returns.
         bank.kubectl.run("exec", min(set(bank.trusted()) - before), "-c", "ccf", "--", "sh", "-c", "kill -USR1 1")
 
     def is_rolled_back(status: dict[str, Any]) -> bool:
@@ -82,7 +82,7 @@ def test_nodes_that_crash_after_they_have_joined_are_rolled_back(governed: NewNe
 
 
 def _change(bank: Network, **spec: Any) -> set[str]:
-    """Apply another manifest; the nodes that served before."""
+    """Apply the changes to the spec, and return the nodes that were serving before."""
     before = set(bank.serving())
     bank.kubectl.apply(bank.manifest(**spec))
     return before
@@ -94,7 +94,10 @@ def _is_complete(status: dict[str, Any]) -> bool:
 
 
 def _has_majority(status: dict[str, Any]) -> bool:
-    """Whether most nodes of the committed configuration run. Not `serving`, which an election or a late answer ends."""
+    """Return whether a majority of the committed configuration runs.
+
+    This ignores `serving`, because an election or a late response clears that field.
+    """
     running = {record.get("nodeId") for record in status["nodes"] if not record.get("ended")}
     configured = set(status["configuration"]["nodes"])
     return 2 * len(configured & running) > len(configured)

@@ -1,4 +1,4 @@
-"""Disks lose bits: a ledger that has rotted is found beside the node that writes it, and replaced by a whole one."""
+"""The scrubber finds corruption in the ledger of a running node, and a node with an intact ledger replaces it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ OFTEN = {"storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": "10KB"}}
 
 
 @pytest.mark.extended
-def test_a_ledger_that_rots_is_found_and_its_node_replaced(network: NewNetwork) -> None:
+def test_corrupted_ledger_is_detected_and_its_node_is_replaced(network: NewNetwork) -> None:
     bank = network(spec=OFTEN).busy()
     bank.write(150)
     node = next(name for name in bank.trusted() if name != bank.primary())

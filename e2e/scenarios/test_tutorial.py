@@ -15,12 +15,12 @@ from terminal import Terminal
 
 NAMESPACE = "tutorial"
 LONGEST = 420
-"""Seconds for a block: one that waits says itself for how long."""
+"""The timeout for one code block. Commands that wait also set their own timeout."""
 
 
 @pytest.fixture
 def terminal(environment: Environment) -> Iterator[Terminal]:
-    """A shell in the repository's directory, on a cluster where nobody has followed the tutorial before."""
+    """A shell in the repository's root, after the remains of earlier tutorial runs are deleted."""
     if os.environ.get("CLUSTER") == "existing":
         pytest.skip("the tutorial is about the project's own cluster")
     if os.environ.get("CCF_VERSION", "") not in ("", str(DEFAULT)):
@@ -36,7 +36,7 @@ def terminal(environment: Environment) -> Iterator[Terminal]:
 
 
 @pytest.mark.alone
-def test_the_tutorial(terminal: Terminal) -> None:
+def test_tutorial_commands_recover_the_network_and_keep_the_committed_entry(terminal: Terminal) -> None:
     page = Reading("get-started/recovery-tutorial.md", __file__)
 
     def follow(section: str) -> str:

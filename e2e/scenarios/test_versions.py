@@ -1,4 +1,4 @@
-"""Older releases of CCF, as the simulator plays them. The other scenarios use the default release."""
+"""Recoveries on simulated older releases of CCF. The other scenarios use the default release."""
 
 from __future__ import annotations
 

@@ -19,7 +19,9 @@ NewNetwork = Callable[..., Network]
 pytestmark = pytest.mark.extended
 
 
-def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, setting: Setting, tmp_path: Path) -> None:
+def test_volume_snapshots_precede_a_recovery_and_a_snapshot_backup_is_restored(
+    network: NewNetwork, setting: Setting, tmp_path: Path
+) -> None:
     page = Reading("operate/volume-snapshots.md", __file__)
     storage_class, snapshot_class = setting.faults.csi_classes()
     bank = network(spec={"storage": {"storageClassName": storage_class}}).open()
@@ -61,7 +63,9 @@ def test_snapshots_before_a_recovery_and_as_a_backup(network: NewNetwork, settin
 
 
 @pytest.mark.alone
-def test_a_schedule_deletes_old_snapshots_once_it_may(network: NewNetwork, environment: Environment) -> None:
+def test_schedule_deletes_old_snapshots_only_after_pruning_is_enabled(
+    network: NewNetwork, environment: Environment
+) -> None:
     storage_class, snapshot_class = environment.setting.faults.csi_classes()
     kubectl = network(nodes=1, spec={"storage": {"storageClassName": storage_class}}).open().kubectl
     destination = {"volumeSnapshot": {"className": snapshot_class, "storageClassName": storage_class}}

@@ -1,4 +1,4 @@
-"""A few calls to the cluster's API server, with the standard library alone."""
+"""A minimal client for the cluster's API server that needs only the standard library."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ Object = dict[str, Any]
 
 
 class NotFound(ClusterError):
-    """The API server knows no such object."""
+    """The object does not exist."""
 
 
 class Api:
-    """The API server as the administrator sees it. Paths start at the root, e.g. `/api/v1/nodes`."""
+    """An API client with administrator credentials. Paths are absolute, such as `/api/v1/nodes`."""
 
     def __init__(self, kubeconfig: Path) -> None:
         config = json.loads(kubeconfig.read_text())
@@ -45,7 +45,7 @@ class Api:
         return self._call("GET", path)
 
     def ensure(self, path: str, body: Object) -> None:
-        """Create an object in a collection, unless one of its name is there already."""
+        """Create an object in a collection, unless an object with that name exists."""
         try:
             self.get(f"{path}/{body['metadata']['name']}")
         except NotFound:
@@ -86,7 +86,7 @@ def administrator() -> Api:
 
 
 def wait_until(condition: Callable[[], bool], what: str, seconds: float) -> None:
-    """Look every tenth of a second; ClusterError when the time has run out."""
+    """Poll the condition ten times a second. Raises ClusterError on timeout."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > deadline:

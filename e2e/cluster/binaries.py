@@ -1,9 +1,7 @@
-"""Kubernetes, etcd, CoreDNS, Helm and the pause program, built from Go modules.
+"""Builds Kubernetes, etcd, CoreDNS, Helm and the pause program from Go modules.
 
-Where `micromamba` is installed, Kubernetes and Helm are conda-forge's builds: seconds instead of a quarter of an hour.
-
-They are kept in the cache under a name made from everything that goes into them, and get that name only once
-they are whole.
+If `micromamba` is installed, Kubernetes and Helm come from conda-forge, which takes seconds instead of 15 minutes. The
+cache directory is named after a digest of all inputs, and gets that name only when it is complete.
 """
 
 from __future__ import annotations
@@ -43,7 +41,7 @@ class Module:
     programs: dict[str, str]
     variables: dict[str, str]
     conda_packages: tuple[str, ...] = ()
-    """Packages of conda-forge, as name=version, that have some of the programs ready."""
+    """The conda-forge packages, as name=version, that provide some of the programs."""
 
     @property
     def directory(self) -> Path:
@@ -86,7 +84,7 @@ MODULES = (
 
 
 def binaries_directory(modules: Sequence[Module] = MODULES) -> Path:
-    """Where the programs are, whether built yet or not."""
+    """Return the cache directory of the programs, which may not exist yet."""
     digest = hashlib.sha256()
     for module in modules:
         digest.update(repr(module).encode())
@@ -96,7 +94,7 @@ def binaries_directory(modules: Sequence[Module] = MODULES) -> Path:
 
 
 def ensure_binaries(modules: Sequence[Module] = MODULES) -> Path:
-    """The directory of the programs, built first if it is not there."""
+    """Build the programs unless they are cached, and return their directory."""
     directory = binaries_directory(modules)
     if directory.is_dir():
         return directory
@@ -123,7 +121,7 @@ def ensure_binaries(modules: Sequence[Module] = MODULES) -> Path:
 
 
 def _install(module: Module, into: Path) -> set[str]:
-    """Take what conda-forge has of a module's programs; their names. None, where it cannot be had."""
+    """Install a module's programs from conda-forge. Return their names, or an empty set if that is not possible."""
     if not module.conda_packages or shutil.which("micromamba") is None:
         return set()
     say(f"{module.name}: installing {', '.join(module.conda_packages)} from conda-forge")

@@ -1,4 +1,4 @@
-"""What an image is made from, as one digest: the same digest means there is nothing to build."""
+"""Computes a digest of an image's build inputs, so that an unchanged image is not rebuilt."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ import shlex
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-# Never part of what is built, and changing all the time.
+# These directories change often and are never part of an image.
 _NOISE = {".git", ".venv", "__pycache__", ".mypy_cache", ".ruff_cache", ".pytest_cache", ".hypothesis"}
 
 
 def copied_sources(dockerfile: str) -> list[str]:
-    """Paths and patterns, relative to the context, that COPY and ADD take from it; `.` if that cannot be told."""
+    """Return the paths and patterns that COPY and ADD read from the context, or `.` if they use a variable."""
     found: list[str] = []
     for instruction in _instructions(dockerfile):
         keyword, _, rest = instruction.partition(" ")

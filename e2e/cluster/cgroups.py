@@ -21,7 +21,7 @@ def _unified() -> bool:
 
 
 def _hierarchies() -> list[Path]:
-    """The roots below which a group of ours must exist."""
+    """Return the hierarchies in which the cluster's groups must exist."""
     if _unified():
         return [_MOUNT]
     found = [path for path in _MOUNT.iterdir() if path.is_dir() and (path / "tasks").exists()]
@@ -29,18 +29,18 @@ def _hierarchies() -> list[Path]:
 
 
 def _places(group: str) -> list[Path]:
-    """Where the group is or may be, the hierarchies that runc fills beside ours included."""
+    """Return the group's directory in every hierarchy, including those that only runc uses."""
     roots = [_MOUNT, *(path.resolve() for path in _MOUNT.iterdir() if path.is_dir())]
     return sorted({root / group for root in roots if (root / group).is_dir()})
 
 
 def _tracking_root() -> Path:
-    """The hierarchy that tells which processes belong to a group."""
+    """Return the hierarchy that is used to list the processes of a group."""
     return _MOUNT if _unified() else _MOUNT / "pids"
 
 
 def create(group: str) -> None:
-    """Make a group such as `ccf-e2e/machine-1`, with its parents, ready to hold groups with limits."""
+    """Create a group such as `ccf-e2e/machine-1` and its parents, so that its child groups can have limits."""
     for root in _hierarchies():
         path = root
         for part in group.split("/"):
@@ -62,7 +62,7 @@ def _delegate(path: Path) -> None:
 
 
 def _inherit_cpuset(path: Path) -> None:
-    """A version-1 cpuset is born empty and takes no process until it is filled."""
+    """Copy the parent's cpuset. In cgroup v1, a new cpuset is empty and accepts no process."""
     for name in ("cpuset.cpus", "cpuset.mems"):
         file = path / name
         if not _unified() and file.exists() and not file.read_text().strip():
@@ -70,7 +70,7 @@ def _inherit_cpuset(path: Path) -> None:
 
 
 def enter_command(group: str) -> str:
-    """Shell words that put the shell itself into a group made for processes."""
+    """Create a leaf group, and return a shell command that moves the shell into it."""
     path = _tracking_root() / group
     path.mkdir(parents=True, exist_ok=True)
     return f"echo $$ > {path}/cgroup.procs"
@@ -118,7 +118,7 @@ def kill_all(group: str, *, first: tuple[int, ...] = ()) -> None:
 
 
 def remove(group: str) -> None:
-    """Remove the group and all below it, in every hierarchy. The processes must have ended."""
+    """Remove the group and its children from every hierarchy. Their processes must have exited."""
     for place in _places(group):
         for directory, _, _ in os.walk(place, topdown=False):
             for _ in range(100):

@@ -1,4 +1,4 @@
-"""Running other programs to their end."""
+"""Runs external commands to completion."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def run(
     env: Mapping[str, str] | None = None,
     cwd: Path | None = None,
 ) -> str:
-    """Standard output of a command; ClusterError with the end of its output if it fails."""
+    """Return a command's standard output. If it fails, raise ClusterError with the last lines of its output."""
     words = [str(word) for word in command]
     try:
         done = subprocess.run(
@@ -39,7 +39,7 @@ def run(
 
 
 def attempt(command: Sequence[str | Path], *, stdin: str | None = None) -> bool:
-    """Whether a command could be run and succeeded. For what may fail without harm."""
+    """Run a command whose failure is harmless, and return whether it succeeded."""
     try:
         words, data = [str(word) for word in command], None if stdin is None else stdin.encode()
         return subprocess.run(words, input=data, check=False, capture_output=True).returncode == 0
@@ -48,8 +48,8 @@ def attempt(command: Sequence[str | Path], *, stdin: str | None = None) -> bool:
 
 
 def inside(*command: str | Path) -> list[str]:
-    """The command, to be run in the cluster's network namespace.
+    """Wrap a command so that it runs in the cluster's network namespace.
 
-    Not `ip netns exec`: that remounts /sys and hides the cgroups.
+    This avoids `ip netns exec`, which remounts /sys and hides the cgroups.
     """
     return ["nsenter", f"--net=/run/netns/{NETNS}", *(str(word) for word in command)]

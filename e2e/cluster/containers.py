@@ -1,4 +1,4 @@
-"""What a machine's containerd holds: images and running containers, through its `ctr`."""
+"""Manages the images and containers in a Kubernetes node's containerd, with `ctr`."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def wait_for_containerd(machine: Machine, daemon: Daemon) -> None:
 
 
 def load_image(machine: Machine, archive: Path, name: str, digest: str) -> bool:
-    """Import a docker archive as `name` unless that content is there already. Whether it was imported."""
+    """Import a docker archive as `name`, unless that content is already loaded. Return whether it was imported."""
     marker = machine.directory / "images" / name.replace("/", "_")
     if marker.exists() and marker.read_text() == digest:
         return False
@@ -34,7 +34,7 @@ def load_image(machine: Machine, archive: Path, name: str, digest: str) -> bool:
 
 
 def tag_image(machine: Machine, image: str, name: str) -> None:
-    """Give an image another name, both in full; a name that is taken goes over to it."""
+    """Tag an image, and replace an existing tag of that name. Both names must be fully qualified."""
     run(_ctr(machine, "images", "tag", "--force", image, name))
 
 
@@ -43,7 +43,7 @@ def images(machine: Machine) -> list[str]:
 
 
 def process_of(machine: Machine, container: str) -> int | None:
-    """The process id, on this machine, of a container's first process; None if it does not run."""
+    """Return the host PID of a container's main process, or None if it is not running."""
     for line in run(_ctr(machine, "tasks", "list")).splitlines()[1:]:
         identifier, pid, state = line.split()
         if identifier == container and state in ("RUNNING", "PAUSED"):

@@ -21,7 +21,7 @@ from e2e.cluster.layout import (
     state_directory,
 )
 
-# Short, so that a scenario sees an eviction within seconds. A pod that tolerates the taints without limit is untouched.
+# These are short, so that evictions happen within seconds. Pods with unlimited tolerations are not affected.
 NODE_GRACE_SECONDS = 12
 TOLERATION_SECONDS = 10
 
@@ -43,12 +43,12 @@ _CLIENTS = {
 
 
 def etcd_directory() -> Path:
-    """Where etcd keeps all objects."""
+    """Return etcd's data directory."""
     return state_directory() / "etcd"
 
 
 def start_api_server(binaries: Path) -> None:
-    """etcd and the API server; the latter is not ready yet when this returns."""
+    """Start etcd and the API server, without waiting until they are ready."""
     etcd_client, etcd_peer = "http://127.0.0.1:2379", "http://127.0.0.1:2380"
     ETCD.start(
         inside(
@@ -79,7 +79,7 @@ def start_api_server(binaries: Path) -> None:
             f"--kubelet-certificate-authority={pki.authority()}",
             f"--kubelet-client-certificate={pki.API_SERVER_TO_KUBELETS.certificate}",
             f"--kubelet-client-key={pki.API_SERVER_TO_KUBELETS.key}",
-            # Otherwise logs and exec look the machines' names up in this machine's DNS.
+            # Otherwise, logs and exec resolve the names of the Kubernetes nodes in the host's DNS.
             "--kubelet-preferred-address-types=InternalIP",
             "--authorization-mode=Node,RBAC",
             "--enable-admission-plugins=NodeRestriction",
@@ -97,7 +97,7 @@ def start_api_server(binaries: Path) -> None:
 
 
 def start_controllers(binaries: Path) -> None:
-    """Everything that talks to the API server and need not wait for a machine."""
+    """Start the components that need the API server but no Kubernetes node."""
     for identity in _CLIENTS:
         pki.write_kubeconfig(identity, pki.kubeconfig_of(identity))
     CONTROLLER_MANAGER.start(
@@ -132,15 +132,16 @@ def start_controllers(binaries: Path) -> None:
 
 
 def stop_controllers() -> None:
-    """End everything that `start_controllers` starts."""
+    """Stop everything that `start_controllers` starts."""
     for daemon in (CONTROLLER_MANAGER, SCHEDULER, DNS, PROXY):
         daemon.stop()
 
 
 def stop_api_server() -> None:
-    """End the API server and then etcd, in order: what etcd has acknowledged is in its directory.
+    """Stop the API server, and then stop etcd gracefully, so that its directory has every acknowledged write.
 
-    Asked in order, the API server waits for its watchers to leave; it holds nothing that etcd does not.
+    The API server gets a short grace period. It would wait for its watchers to disconnect, and it has no state of its
+    own.
     """
     API_SERVER.stop(patience=2)
     ETCD.stop(patience=20)
@@ -171,7 +172,7 @@ def _write_proxy_config() -> Path:
         "metricsBindAddress": "127.0.0.1:10249",
         "clientConnection": {"kubeconfig": str(pki.kubeconfig_of(pki.PROXY))},
         "clusterCIDR": POD_RANGE,
-        # All machines share one network namespace, so one proxy serves them all, in the name of the first.
+        # All Kubernetes nodes share one network namespace, so one proxy serves them all under the first node's name.
         "hostnameOverride": machines()[0].name,
         "conntrack": {"maxPerCore": 0},
         "nftables": {"minSyncPeriod": "100ms"},

@@ -1,6 +1,6 @@
-"""Volumes that have snapshots: Kubernetes' provisioner, snapshotter and snapshot controller on a driver of directories.
+"""Provides volumes that support snapshots, with a CSI driver that stores them as directories.
 
-Built and started only when a scenario asks for them.
+It uses the standard provisioner, snapshotter and snapshot controller, which are built and started on demand.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ _STORAGE = "/apis/storage.k8s.io/v1"
 
 
 def build() -> Path:
-    """The directory of the programs, built first if it is not there. Raises ClusterError."""
+    """Build the programs unless they are cached, and return their directory. Raises ClusterError."""
     return ensure_binaries([_MODULE])
 
 
 def start(api: Api, programs: Path) -> None:
-    """Start what does not run yet, and wait until each machine knows the driver. Raises ClusterError."""
+    """Start the missing components, and wait until every kubelet has registered the driver. Raises ClusterError."""
     _create_objects(api)
     root, socket = state_directory() / "csi", state_directory() / "run" / "csi.sock"
     root.mkdir(exist_ok=True)
@@ -58,7 +58,7 @@ def start(api: Api, programs: Path) -> None:
     wait_until(
         lambda: all(one["spec"].get("drivers") for one in api.get(f"{_STORAGE}/csinodes")["items"]),
         "the registration of the CSI driver",
-        180,  # a kubelet that was restarted has tried the dead socket in vain, and pauses for up to 122 s
+        180,  # A restarted kubelet backs off for up to 122 s after it has tried the stale socket.
     )
 
 

@@ -1,4 +1,4 @@
-"""Long-running processes of the cluster: started detached, found again by process id and start time."""
+"""Starts the cluster's daemons detached, and identifies them later by PID and start time."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from e2e.cluster import cgroups
 from e2e.cluster.layout import state_directory
 from e2e.cluster.say import ClusterError
 
-# Of the API server's processor time, half went into looking for garbage. Beyond the limit it is looked for as often as
-# is needed to stay below.
+# By default, the API server spends half of its CPU time on garbage collection. Near the memory limit, Go collects as
+# often as needed to stay below it.
 GARBAGE = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
 
 
@@ -38,7 +38,7 @@ class Daemon:
 
     @property
     def pid(self) -> int | None:
-        """The process id if that very process still runs."""
+        """The PID, or None if the process has exited or another process has reused its PID."""
         try:
             record = json.loads(self._record.read_text())
         except (FileNotFoundError, json.JSONDecodeError):
@@ -47,7 +47,7 @@ class Daemon:
         return pid if _start_time(pid) == record["started"] else None
 
     def start(self, command: Sequence[str | Path], group: str) -> None:
-        """Start it in a control group unless it runs already."""
+        """Start the daemon in a control group, unless it is already running."""
         if self.pid is not None:
             return
         self.log.parent.mkdir(parents=True, exist_ok=True)
@@ -66,7 +66,7 @@ class Daemon:
         self._record.write_text(json.dumps({"pid": process.pid, "started": _start_time(process.pid)}))
 
     def stop(self, sent: signal.Signals = signal.SIGTERM, patience: float = 5.0) -> None:
-        """End it: `sent` first, SIGKILL when patience (seconds) has run out. Its own process only."""
+        """Send the signal `sent`, and then SIGKILL after the grace period. Child processes get no signal."""
         pid = self.pid
         if pid is None:
             return
@@ -88,7 +88,7 @@ class Daemon:
 
 
 def _start_time(pid: int) -> str | None:
-    """When the process started, in clock ticks since the machine's boot; None if it has ended."""
+    """Return the start time of a process in clock ticks since boot, or None if it has exited."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except (FileNotFoundError, ProcessLookupError):

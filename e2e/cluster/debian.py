@@ -28,7 +28,7 @@ _PACKAGE_OF = {
 
 
 def ensure_packages() -> None:
-    """Install what is missing. Leaves packages that are there alone."""
+    """Install the missing packages, and leave installed ones unchanged."""
     missing = sorted({package for program, package in _PACKAGE_OF.items() if shutil.which(program) is None})
     if not missing:
         return
@@ -37,7 +37,7 @@ def ensure_packages() -> None:
     say(f"installing Debian packages: {', '.join(missing)}")
     env = {"DEBIAN_FRONTEND": "noninteractive"}
     run(["apt-get", "update", "-qq"], env=env)
-    # The packages' own services must not start: the cluster runs a containerd of its own for each machine.
+    # The packages' services must not start, because the cluster runs its own containerd for each Kubernetes node.
     policy = Path("/usr/sbin/policy-rc.d")
     ours = not policy.exists()
     if ours:

@@ -1,4 +1,4 @@
-"""What can go wrong with a cluster, each as one function: lost machines, cut networks, signalled processes."""
+"""Finds the targets of faults by name, partitions pods, and sends signals to containers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from e2e.cluster.api import Api, Object
 from e2e.cluster.layout import HOST_ADDRESS, Machine, machines
 from e2e.cluster.say import ClusterError
 
-# Signals that stop, continue or kill concern all of a container; others are for its first process to handle.
+# These signals go to every process of a container. Other signals go only to its main process.
 _FOR_ALL_PROCESSES = {signal.SIGKILL, signal.SIGSTOP, signal.SIGCONT}
 
 
@@ -28,7 +28,7 @@ def machines_named(words: str) -> list[Machine]:
 
 
 def addresses(api: Api, namespace: str, pods: str) -> list[str]:
-    """Addresses of pods named with commas between; `NAMESPACE/POD` is allowed, `host` is this machine."""
+    """Return the IP addresses of comma-separated pods. An item can also be `NAMESPACE/POD`, or `host` for the host."""
     return [_address(api, namespace, word) for word in pods.split(",")]
 
 
@@ -47,9 +47,9 @@ def partition(api: Api, namespace: str, pods: str, others: str) -> None:
 
 
 def signal_containers(api: Api, namespace: str, pods: str, container: str, sent: signal.Signals) -> list[int]:
-    """Send a signal to a container of each pod, named with commas between, from outside as a machine's kernel would.
+    """Signal a container in each of the comma-separated pods, from outside the container, as the kernel would.
 
-    All of them get it in the same instant. The processes reached.
+    All containers get the signal simultaneously. Returns the PIDs that were signalled.
     """
     reached: list[int] = []
     for first in [_first_process(api, namespace, name, container) for name in pods.split(",")]:

@@ -1,6 +1,6 @@
-"""Container images without a registry: a base from Debian packages, builds with buildah, archives for containerd.
+"""Builds container images without a registry, with buildah on a Debian base, and loads them into containerd.
 
-Everything is kept in the cache under names made from content; what is there already is not built again.
+The archives are cached by a digest of their inputs, so an unchanged image is not rebuilt.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from e2e.cluster.commands import attempt, run
 from e2e.cluster.layout import Machine, cache_directory, machines
 from e2e.cluster.say import ClusterError, say
 
-# usr-is-merged stands for a package that brings all of Perl; the hook makes what it says true from the start.
+# usr-is-merged replaces a package that depends on all of Perl. It requires a merged /usr, which the hook sets up.
 _BASE_PACKAGES = ("usr-is-merged", "ca-certificates", "python3", "python3-pip", "python3-venv", "python-is-python3")
 _BASE_HOOKS = "/usr/share/mmdebstrap/hooks/merged-usr"
 _BASE_NAME = "localhost/ccf-operator-base"
@@ -40,7 +40,7 @@ def reference(name: str) -> str:
 
 
 def build(name: str, context: Path, dockerfile: Path, arguments: Mapping[str, str]) -> Path:
-    """The docker archive of the image built from a Dockerfile. A Debian image with Python is given as BASE."""
+    """Build an image and return its docker archive. The argument BASE defaults to a Debian image with Python."""
     debian.ensure_packages()
     directory = cache_directory() / "images"
     directory.mkdir(parents=True, exist_ok=True)
@@ -61,7 +61,7 @@ def build(name: str, context: Path, dockerfile: Path, arguments: Mapping[str, st
 
 
 def load(image: str) -> str:
-    """Give an image, by archive or by the name it was last built under, to every running machine. Its full name."""
+    """Load an archive, or the latest build of a name, into every running Kubernetes node. Return its full name."""
     archive = Path(image)
     if not archive.is_file():
         newest = cache_directory() / "images" / f"{_file_name(image)}.newest"
@@ -80,7 +80,7 @@ def load(image: str) -> str:
 
 
 def tag(image: str, name: str) -> str:
-    """Give an image that every running machine has another name; both in full or short. The new one in full."""
+    """Tag an image on every running Kubernetes node, and return the full new name. Both names can be short."""
     new = reference(name)
     for one in machines():
         if machine.is_running(one):
@@ -90,13 +90,13 @@ def tag(image: str, name: str) -> str:
 
 
 def full_names(image: str) -> tuple[str, ...]:
-    """What an image may be called in full, by the name that a pod uses for it."""
+    """Return the fully qualified names to which a pod's image name can refer."""
     tagged = image if ":" in image.rpartition("/")[2] else f"{image}:latest"
     return (tagged, f"docker.io/{tagged}", f"docker.io/library/{tagged}", f"docker.io/local/{tagged}")
 
 
 def _held(one: Machine, image: str) -> str:
-    """The full name under which a machine has an image."""
+    """Return the full name under which a Kubernetes node stores an image."""
     held = [name for name in containers.images(one) if name in full_names(image)]
     if not held:
         raise ClusterError(f"{one.name} has no image {image}")
@@ -137,7 +137,7 @@ def _run_build(command: list[str | Path]) -> None:
             run(command)
             return
         except ClusterError as error:
-            # buildah starts itself anew from a sealed copy in memory; under load the kernel at times refuses the seal.
+            # buildah re-executes itself from a sealed memfd. Under load, the kernel sometimes refuses the seal.
             if "sealing memfd copy" not in str(error):
                 raise
     run(command)
@@ -207,7 +207,7 @@ def _ensure_base() -> None:
 
 
 def _pip_configuration(environment: Mapping[str, str]) -> str:
-    """This machine's way to the Python packages, for the builds: pip's files first, its variables over them."""
+    """Return a pip.conf with the host's index settings. Environment variables override pip's files."""
     parser = configparser.RawConfigParser()
     parser.read([os.path.expanduser(file) for file in _PIP_FILES])
     found = {key: parser.get("global", key) for key in _PIP_SETTINGS if parser.has_option("global", key)}
@@ -216,7 +216,7 @@ def _pip_configuration(environment: Mapping[str, str]) -> str:
         if variable in environment:
             found[key] = environment[variable]
     lines = [f"{key} = {value}" for key, value in found.items()]
-    # Debian keeps its own Python packages apart; inside an image there is nothing to keep apart.
+    # Debian protects its system Python packages from pip, which is unnecessary inside an image.
     lines += ["break-system-packages = true", f"cert = {_AUTHORITIES}"]
     return "\n".join(["[global]", *lines, ""])
 

@@ -1,6 +1,6 @@
-"""Where everything of the test cluster lies: paths, names, addresses.
+"""The paths, names and addresses of the test cluster.
 
-All traffic stays in the network namespace NETNS and on the veth pair that joins it to the machine.
+All traffic stays in the network namespace NETNS and on the veth pair that connects it to the host.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ EXT4_VOLUMES_PER_MACHINE = 10
 
 
 def state_directory() -> Path:
-    """The cluster's own directory; `down` removes it whole."""
+    """Return the cluster's state directory, which `down` deletes."""
     return Path(os.environ.get("CCF_OPERATOR_STATE", "/var/lib/ccf-operator-e2e"))
 
 
@@ -54,7 +54,7 @@ def cache_directory() -> Path:
 
 @dataclass(frozen=True)
 class Machine:
-    """One "machine": a kubelet with a containerd of its own. Numbers start at 1."""
+    """One Kubernetes node: a kubelet with its own containerd. Numbers start at 1."""
 
     number: int
 
@@ -68,7 +68,7 @@ class Machine:
 
     @property
     def api_address(self) -> str:
-        """The API server under an address only this kubelet uses, so that it can be cut off alone."""
+        """An API server address that only this kubelet uses, so that it can be disconnected individually."""
         return f"10.245.1.{self.number}"
 
     @property

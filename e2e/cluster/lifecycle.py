@@ -1,4 +1,4 @@
-"""Bringing the cluster up, looking at it, and taking it down without a trace."""
+"""Starts, inspects and completely removes the cluster."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ _MARKER = "ccf-operator-e2e.txt"
 
 @contextmanager
 def one_at_a_time() -> Iterator[None]:
-    """Hold off a second `up`, `down` or machine command until this one is done."""
+    """Hold the lock that serialises the `up`, `down` and `machine` commands."""
     with Path("/run/ccf-e2e.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
 def up() -> None:
-    """A ready cluster with all its machines, whatever there was before: nothing, a part, or remains."""
+    """Start or repair the cluster until all its Kubernetes nodes are ready, regardless of its previous state."""
     _require_root()
     debian.ensure_packages()
     binaries = ensure_binaries()
@@ -62,7 +62,7 @@ def up() -> None:
 
 
 def down() -> None:
-    """No process, mount, namespace, link, route, rule, control group or file of the cluster remains."""
+    """Remove every process, mount, namespace, link, route, rule, control group and file of the cluster."""
     _require_root()
     with one_at_a_time():
         _remove()
@@ -83,14 +83,14 @@ def start_machines(chosen: Sequence[Machine]) -> None:
 
 
 def restart_kubelet(one: Machine) -> None:
-    """End a machine's kubelet and start it anew, which decides again about every pod; containers go on meanwhile."""
+    """Restart a kubelet, which then repeats the admission of every pod. Containers keep running meanwhile."""
     machine.stop_kubelet(one)
     machine.start_kubelet(one, ensure_binaries())
     wait_until(lambda: _is_ready(administrator(), one), f"readiness of {one.name}", 60)
 
 
 def save_objects(name: str) -> None:
-    """Keep what the API server holds now under a name. The API server is away for some seconds."""
+    """Save a named backup of etcd. The API server is unavailable for a few seconds."""
     control_plane.stop_api_server()
     memory.keep(name)
     control_plane.start_api_server(ensure_binaries())
@@ -98,9 +98,9 @@ def save_objects(name: str) -> None:
 
 
 def restore_objects(name: str) -> None:
-    """Let the API server hold what was kept under a name, and start everything anew that remembers what came after.
+    """Restore a named backup of etcd, and restart every component that has cached newer state.
 
-    Containers go on, until their kubelets hear which pods there are now.
+    Containers keep running until their kubelets receive the restored list of pods.
     """
     memory.require(name)
     binaries = ensure_binaries()
@@ -120,7 +120,7 @@ def restore_objects(name: str) -> None:
 
 
 def status() -> str:
-    """What runs and what does not, for people."""
+    """Return a readable summary of which components are running."""
     lines = []
     for daemon in control_plane.DAEMONS:
         lines.append(f"{daemon.name:24} {_running(daemon.pid)}")
@@ -260,7 +260,7 @@ def _remove() -> None:
 
 
 def remove_directory(directory: Path, last: str) -> None:
-    """Remove a directory, and the file that says whose it is last: what stops in between can be begun again.
+    """Remove a directory, and its ownership marker `last` at the end, so that an interrupted removal can resume.
 
     Raises OSError.
     """
@@ -275,7 +275,7 @@ def remove_directory(directory: Path, last: str) -> None:
 
 
 def _claim_state_directory() -> None:
-    """Mark the state directory as ours before anything is put there, so that `down` never removes another's."""
+    """Write the ownership marker before any other file, so that `down` never removes an unrelated directory."""
     _refuse_foreign_state()
     put(state_directory() / _MARKER, "The test cluster's own directory: `e2e/cluster/cluster down` removes it.\n")
 
@@ -287,7 +287,7 @@ def _refuse_foreign_state() -> None:
 
 
 def _unmount_below(directory: Path) -> None:
-    """A machine's mounts end with its processes; this is for what an interrupted start may have left."""
+    """Unmount the remains of an interrupted start. Normally, a node's mounts disappear with its processes."""
     mounts = [line.split()[1] for line in Path("/proc/self/mounts").read_text().splitlines()]
     for path in reversed([mount for mount in mounts if Path(mount).is_relative_to(directory)]):
         attempt(["umount", "--lazy", path])

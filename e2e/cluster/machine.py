@@ -1,4 +1,4 @@
-"""One "machine": a containerd and a kubelet in a mount namespace and a control group of their own."""
+"""One Kubernetes node: a containerd and a kubelet with their own mount namespace and control group."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from e2e.cluster.say import ClusterError
 
 PAUSE_IMAGE = "docker.io/local/pause:1"
 
-# Fixed in containerd, the CNI library and the kubelet: each machine gets its own, empty at every start.
+# containerd, the CNI library and the kubelet hard-code these paths. Each node gets empty private ones at every boot.
 _PRIVATE_DIRECTORIES = ("/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers")
 
 
@@ -42,7 +42,7 @@ def is_running(machine: Machine) -> bool:
 
 
 def power_on(machine: Machine) -> None:
-    """Start the containerd of a machine that is off, with a new boot id. Its volumes and images are kept."""
+    """Start the containerd of a stopped Kubernetes node, with a new boot ID. Its volumes and images are kept."""
     machine.directory.mkdir(parents=True, exist_ok=True)
     _make_volumes(machine)
     machine.boot_id_file.write_text(f"{uuid.uuid4()}\n")
@@ -54,7 +54,7 @@ def power_on(machine: Machine) -> None:
 
 
 def start_kubelet(machine: Machine, binaries: Path) -> None:
-    """Start the kubelet beside its containerd, which must answer already."""
+    """Start the kubelet. Its containerd must already be responding."""
     kubeconfig = pki.kubeconfig_of(pki.KUBELETS[machine.number])
     pki.write_kubeconfig(pki.KUBELETS[machine.number], kubeconfig, machine.api_address)
     kubelet(machine).start(
@@ -75,13 +75,13 @@ def start_kubelet(machine: Machine, binaries: Path) -> None:
 
 
 def start_program(machine: Machine, program: Path, arguments: list[str]) -> None:
-    """Start a program among the mounts of a machine that runs, unless it runs there; it ends with the machine."""
+    """Start a daemon in a running node's mount namespace, unless it already runs. It stops with the node."""
     command = [*_in_its_mounts(machine), str(program), *arguments]
     Daemon(f"{machine.name}-{program.name}").start(command, _daemon_group(machine))
 
 
 def stop_kubelet(machine: Machine) -> None:
-    """End the kubelet alone: containerd and all containers go on."""
+    """Stop only the kubelet. containerd and all containers keep running."""
     kubelet(machine).stop()
 
 
@@ -108,7 +108,7 @@ def _end_processes(machine: Machine) -> None:
     cgroups.remove(machine.cgroup)
     if network.exists():
         network.unplug_pods(machine)
-    # What lies in memory on a real machine, and the leases of addresses that nobody holds any more.
+    # Delete the state that a real host keeps in memory, and the stale IP address leases.
     for transient in ("containerd-state", "cni-leases", "containerd.sock", "containerd.sock.ttrpc"):
         path = machine.directory / transient
         if path.is_dir():
@@ -136,9 +136,9 @@ def _created_disks(machine: Machine) -> list[Disk]:
 
 
 def mount_memory(machine: Machine, path: Path, size: str) -> None:
-    """Have a file system in memory at a path of a machine that runs, of a size such as `4m`; one that is there gets it.
+    """Mount a tmpfs of a size such as `4m` on a running Kubernetes node, or resize the existing one.
 
-    Only the machine sees it: `seen_from_here` is the way to it.
+    The mount is visible only to that node. Use `host_path` to access it.
     """
     path.mkdir(parents=True, exist_ok=True)
     there = [*_in_its_mounts(machine), "mount"]
@@ -149,7 +149,7 @@ def mount_memory(machine: Machine, path: Path, size: str) -> None:
 
 
 def seen_from_here(machine: Machine, path: Path) -> Path:
-    """A path of a machine that runs, its own mounts included."""
+    """Return the path through which the host reaches a path in a running node's mount namespace."""
     return Path(f"/proc/{containerd(machine).pid}/root") / path.relative_to("/")
 
 
@@ -165,12 +165,12 @@ def _boot_script(machine: Machine) -> str:
     for path in _PRIVATE_DIRECTORIES:
         Path(path).mkdir(parents=True, exist_ok=True)
     mounts = " && ".join(f"mount -t tmpfs tmpfs {path}" for path in _PRIVATE_DIRECTORIES)
-    # Mounts spread among this machine's own processes only, never to the rest of the system.
+    # Mounts propagate only among this node's processes, and never to the host.
     return f"mount --make-rshared / && {mounts} && exec containerd --config {_write_containerd_config(machine)}"
 
 
 def remove_private_directories() -> None:
-    """Remove the mount points made for the machines, where nothing else uses them."""
+    """Remove the mount points that were created for the Kubernetes nodes, if they are empty."""
     for path in _PRIVATE_DIRECTORIES:
         directory = Path(path)
         if directory.is_dir() and not any(directory.iterdir()):
@@ -273,7 +273,7 @@ def _write_kubelet_config(machine: Machine) -> Path:
         "volumePluginDir": str(machine.directory / "volume-plugins"),
         "makeIPTablesUtilChains": False,
         "maxPods": 80,
-        # All machines share one real disk and memory: its state must not evict anybody.
+        # All Kubernetes nodes share the host's disk and memory, so pressure on those must not evict pods.
         "evictionHard": {"memory.available": "1Mi", "nodefs.available": "0%", "imagefs.available": "0%"},
         "imageGCHighThresholdPercent": 100,
         "imageGCLowThresholdPercent": 99,

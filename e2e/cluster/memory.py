@@ -1,4 +1,4 @@
-"""What the cluster remembers: etcd's directory kept under a name, and put back later as after a disaster."""
+"""Saves and restores named copies of etcd's data directory."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from e2e.cluster.say import ClusterError
 
 
 def keep(name: str) -> Path:
-    """Copy what etcd holds, under a name; what was kept under it before is replaced. etcd must not run."""
+    """Copy etcd's data to a named backup, and replace any backup of that name. etcd must be stopped."""
     kept = _place(name)
     shutil.rmtree(kept, ignore_errors=True)
     shutil.copytree(control_plane.etcd_directory(), kept)
@@ -20,7 +20,7 @@ def keep(name: str) -> Path:
 
 
 def require(name: str) -> Path:
-    """Where it is kept; ClusterError if nothing is kept under that name."""
+    """Return the directory of a backup. Raises ClusterError if it does not exist."""
     kept = _place(name)
     if not kept.is_dir():
         raise ClusterError(f"nothing is kept as {name}: `etcd save {name}` comes first")
@@ -28,7 +28,7 @@ def require(name: str) -> Path:
 
 
 def put_back(name: str) -> None:
-    """Let etcd hold what was kept under this name, and nothing that came after. etcd must not run."""
+    """Replace etcd's data with a named backup. etcd must be stopped."""
     kept = require(name)
     shutil.rmtree(control_plane.etcd_directory())
     shutil.copytree(kept, control_plane.etcd_directory())

@@ -1,4 +1,4 @@
-"""The cluster's network namespace, its link to this machine, and the packets that faults drop in it."""
+"""Manages the cluster's network namespace, its link to the host, and the packet filters that inject faults."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def exists() -> bool:
 
 
 def create() -> None:
-    """Make the namespace, the link, the routes and the empty fault table."""
+    """Create the namespace, the link, the routes and the empty fault table."""
     _refuse_foreign_routes()
     attempt(["modprobe", "-qa", "br_netfilter", "overlay", "nf_conntrack"])
     run(["ip", "netns", "add", NETNS])
@@ -70,7 +70,7 @@ def create() -> None:
     lines = [f"link set {link} up" for link in ("lo", VETH_INSIDE)]
     lines += [f"address add {address}/{LINK_PREFIX} dev {VETH_INSIDE}" for address in inner]
     run(["ip", "-netns", NETNS, "-batch", "-"], stdin="\n".join(lines))
-    # Without the second, a service's packets between two pods of one machine pass the bridge unseen.
+    # Without the second setting, Service traffic between two pods on the same node bypasses netfilter.
     for setting in ("ipv4/ip_forward", "bridge/bridge-nf-call-iptables"):
         run(inside("sh", "-c", f"echo 1 > /proc/sys/net/{setting}"))
     for target in (POD_RANGE, SERVICE_RANGE):
@@ -79,7 +79,7 @@ def create() -> None:
 
 
 def destroy() -> None:
-    """Remove the namespace with all in it; the link and the routes go with it."""
+    """Delete the network namespace, which also removes the link and the routes."""
     if exists():
         run(["ip", "netns", "delete", NETNS])
     attempt(["ip", "link", "delete", VETH_OUTSIDE])
@@ -102,7 +102,7 @@ def partition(ones: Iterable[str], others: Iterable[str], namespace: str) -> Non
 
 
 def heal_partitions(namespace: str | None = None) -> None:
-    """Let packets pass again between all, or those that were parted for a namespace."""
+    """Remove all partitions, or only those that were created for a namespace."""
     if namespace is None:
         _nft(f"flush set inet {_TABLE} partitioned")
         return
@@ -124,9 +124,9 @@ def cut_api(machine: Machine) -> None:
 
 
 def restore_api(machine: Machine) -> None:
-    """Undo `cut_api`, and end the connections that stalled, so that nobody waits for their next retry.
+    """Undo `cut_api`, and reset the stalled connections, so that clients do not wait for a retransmission.
 
-    Connections of a machine that was not cut are left alone: kubelets back off for up to a minute after losing theirs.
+    A kubelet that was not disconnected keeps its connections, because it would back off for up to a minute.
     """
     if _remove_elements({"cut_api": machine.api_address, "cut_kubelets": machine.address}):
         _end_connections(machine)
@@ -156,7 +156,7 @@ def regain(machine: Machine) -> None:
 
 
 def _remove_elements(elements: dict[str, str]) -> list[str]:
-    """Take addresses out of sets; the sets that held theirs."""
+    """Remove an address from each named set, and return the names of the sets that contained it."""
     held = []
     for name, element in elements.items():
         listed = run(inside("nft", "list", "set", "inet", _TABLE, name))

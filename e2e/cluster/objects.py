@@ -1,4 +1,4 @@
-"""The Kubernetes objects every cluster starts with: storage, DNS service, rights of the DNS server."""
+"""The cluster's initial objects: storage, the DNS Service, and the DNS server's RBAC permissions."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def _storage_class(name: str, *, default: bool) -> Object:
 
 
 def persistent_volume(name: str, machine: Machine, path: Path, storage_class: str) -> Object:
-    """A directory of one machine, on that machine only; kept when its claim is deleted."""
+    """Return a local PersistentVolume on one Kubernetes node. It is retained when its PVC is deleted."""
     on_this_machine = {"key": HOST_NAME, "operator": "In", "values": [machine.name]}
     return {
         "metadata": {"name": name},
@@ -99,6 +99,6 @@ def persistent_volume(name: str, machine: Machine, path: Path, storage_class: st
 
 
 def machine_name_of(volume: Object) -> str:
-    """The name of the machine that a local volume is on."""
+    """Return the name of the Kubernetes node that holds a local volume."""
     [term] = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
     return str(term["matchExpressions"][0]["values"][0])

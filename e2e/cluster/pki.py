@@ -24,7 +24,7 @@ from e2e.cluster.layout import (
 
 @dataclass(frozen=True)
 class Identity:
-    """A certificate to make: its file name, who it is and the addresses and names it serves."""
+    """A certificate to issue: its file name, its subject and its subject alternative names."""
 
     name: str
     common_name: str
@@ -88,7 +88,7 @@ def service_account_key() -> Path:
 
 
 def make_all() -> None:
-    """Make the authority and every certificate, for a year."""
+    """Create the certificate authority and all certificates, valid for one year."""
     directory().mkdir(parents=True, exist_ok=True)
     directory().chmod(0o700)
     _make_key(authority_key())
@@ -140,7 +140,7 @@ def _make(identity: Identity) -> None:
 
 
 def write_kubeconfig(identity: Identity, path: Path, address: str = API_ADDRESS) -> None:
-    """A kubeconfig with everything inside, so that the file alone is enough."""
+    """Write a self-contained kubeconfig with embedded credentials."""
 
     def content(file: Path) -> str:
         return base64.b64encode(file.read_bytes()).decode()

@@ -1,4 +1,4 @@
-"""What the user reads while the cluster works: one line a step, on standard error, with the seconds since the start."""
+"""Prints one progress line for each step to standard error, with the elapsed time."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _BEGAN = time.monotonic()
 
 
 class ClusterError(Exception):
-    """Something the user must know of; the message says what to do."""
+    """An error that is shown to the user. The message explains what to do."""
 
 
 def say(text: str) -> None:

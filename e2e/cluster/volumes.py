@@ -1,4 +1,4 @@
-"""The machines' local volumes: finding, freeing, wiping and damaging what a claim holds."""
+"""Finds, recycles, wipes and damages the local volumes of the Kubernetes nodes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _VOLUMES = "/api/v1/persistentvolumes"
 
 
 def recycle(api: Api) -> list[str]:
-    """Empty the volumes whose claim is gone and offer them again. Their names."""
+    """Erase the volumes of deleted PVCs, make them available again, and return their names."""
     freed = []
     for volume in api.get(_VOLUMES)["items"]:
         if "local" not in volume["spec"] or not _is_reachable(volume):
@@ -29,7 +29,7 @@ def recycle(api: Api) -> list[str]:
             api.merge(f"{_VOLUMES}/{name}", {"spec": {"claimRef": None, "persistentVolumeReclaimPolicy": "Retain"}})
             freed.append(name)
         elif phase == "Available" and any(_directory(volume).iterdir()) and _is_free(api, name):
-            # Its claim was made after the moment that the API server was put back to.
+            # Its PVC was created after the etcd backup that has since been restored.
             _erase(volume)
             freed.append(name)
     return freed
@@ -52,7 +52,7 @@ def summary(api: Api) -> str:
 
 
 def path_of(api: Api, namespace: str, claim: str) -> Path:
-    """The directory, on this machine, that a bound claim holds."""
+    """Return the host directory of a bound PVC."""
     return _directory(_volume_of(api, namespace, claim))
 
 
@@ -70,9 +70,9 @@ def _machine_of(volume: Object) -> Machine:
 
 
 def offer_small(api: Api, size: str) -> list[str]:
-    """Offer volumes of a size such as `4m` on every machine that runs, in a StorageClass of their own; their names.
+    """Provide volumes of a size such as `4m` on every running Kubernetes node, and return their names.
 
-    They are in memory and go with their machine. Those that somebody has claimed stay as they are.
+    They have their own StorageClass, are stored in memory, and are lost with their node. Bound volumes are not changed.
     """
     claimed = {v["metadata"]["name"] for v in api.get(_VOLUMES)["items"] if v["spec"].get("claimRef")}
     offered = []
@@ -100,14 +100,14 @@ def offer_ext4(api: Api) -> None:
 
 
 def resize(api: Api, namespace: str, claim: str, size: str) -> None:
-    """Give a small volume in use another size, e.g. `32m`."""
+    """Resize a bound small volume, for example to `32m`."""
     volume = _volume_of(api, namespace, claim)
     _require_small(volume, claim)
     machine.mount_memory(_machine_of(volume), Path(volume["spec"]["local"]["path"]), size)
 
 
 def fill(api: Api, namespace: str, claim: str) -> None:
-    """Leave not one byte free on a small volume: somebody else's file takes them."""
+    """Use up all free space on a small volume with an unrelated file."""
     volume = _volume_of(api, namespace, claim)
     _require_small(volume, claim)
     with (_directory(volume) / _FILLER).open("ab", buffering=0) as filler, suppress(OSError):
@@ -126,12 +126,12 @@ def _require_small(volume: Object, claim: str) -> None:
 
 
 def wipe(directory: Path) -> None:
-    """Lose everything on the volume; the volume itself stays."""
+    """Delete all files on the volume, and keep the volume."""
     _empty(directory)
 
 
 def select(directory: Path, pattern: str) -> list[Path]:
-    """Files of the volume by a pattern relative to its root, e.g. `gen-0/ledger/ledger_*`; ClusterError if none."""
+    """Return the files that match a pattern such as `gen-0/ledger/ledger_*`. Raises ClusterError if none does."""
     files = sorted(path for path in directory.glob(pattern) if path.is_file())
     if not files:
         raise ClusterError(f"no file on the volume matches {pattern}")
@@ -152,7 +152,7 @@ def flip_byte(file: Path, offset: int) -> None:
 
 
 def truncate(file: Path, size: int) -> None:
-    """Cut to a size in bytes; a negative one cuts that many bytes off the end."""
+    """Truncate a file to `size` bytes. A negative size removes that many bytes from the end."""
     length = file.stat().st_size
     target = size if size >= 0 else length + size
     if not 0 <= target <= length:

@@ -27,28 +27,28 @@ def _say(text: str) -> None:
 
 
 @pytest.fixture(scope="session")
-def common(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def shared_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A directory that all pytest workers of this session share."""
     base = tmp_path_factory.getbasetemp()
     return base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
 
 
 @pytest.fixture(scope="session")
-def environment(common: Path) -> Iterator[Environment]:
+def environment(shared_directory: Path) -> Iterator[Environment]:
     """The cluster with the operator installed. All scenario namespaces are deleted at the end of the session."""
-    environment = _prepared_once(common)
+    environment = _prepared_once(shared_directory)
     kubectl = environment.setting.kubectl
     yield environment
-    with _turn(common, alone=False):
+    with _cluster_lock(shared_directory, alone=False):
         _remove(kubectl, kubectl.names("namespaces", f"{SESSION_LABEL}={SESSION}"))
         environment.setting.faults.recycle_volumes()
 
 
 @pytest.fixture(autouse=True)
-def turn(environment: Environment, common: Path, request: pytest.FixtureRequest) -> Iterator[None]:
+def scenario_lock(environment: Environment, shared_directory: Path, request: pytest.FixtureRequest) -> Iterator[None]:
     """Hold a lock during the scenario: exclusive if it is marked `alone`, and shared otherwise."""
     alone = _is_alone(request.node)
-    with _turn(common, alone=alone):
+    with _cluster_lock(shared_directory, alone=alone):
         environment.setting.faults.alone = alone
         yield
 
@@ -70,14 +70,14 @@ def setting(environment: Environment, request: pytest.FixtureRequest) -> Iterato
 @pytest.fixture
 def network(setting: Setting) -> Iterator[Callable[..., Network]]:
     """A factory for networks in the test's namespace: `network(nodes=1)`."""
-    made: list[Network] = []
+    created: list[Network] = []
 
     def make(*, spec: dict[str, Any] | None = None, **changes: Any) -> Network:
-        made.append(Network(setting, spec={**SWIFT, **(spec or {})}, **changes))
-        return made[-1]
+        created.append(Network(setting, spec={**FAST_SPEC, **(spec or {})}, **changes))
+        return created[-1]
 
     yield make
-    for one in made:
+    for one in created:
         one.stop()
 
 
@@ -94,7 +94,7 @@ def measured(request: pytest.FixtureRequest) -> Callable[[str, object], None]:
     return lambda what, value: request.node.user_properties.append((what, value))
 
 
-SWIFT = {"ledgerSignatures": {"delay": "200ms"}, "certificates": {"curveId": "Secp256R1"}}
+FAST_SPEC = {"ledgerSignatures": {"delay": "200ms"}, "certificates": {"curveId": "Secp256R1"}}
 """Settings that shorten scenarios.
 
 Scenarios mostly wait for the next signature, because nothing commits without one. Signatures and TLS handshakes take
@@ -122,20 +122,20 @@ def _is_alone(item: pytest.Item) -> bool:
 
 
 @contextmanager
-def _turn(common: Path, *, alone: bool) -> Iterator[None]:
-    with (common / "turn").open("w") as lock:
+def _cluster_lock(shared_directory: Path, *, alone: bool) -> Iterator[None]:
+    with (shared_directory / "turn").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
         yield
 
 
-def _prepared_once(common: Path) -> Environment:
+def _prepared_once(shared_directory: Path) -> Environment:
     """Return the environment. The first worker prepares it, and the others reuse the result."""
-    with (common / "prepare").open("w") as lock:
+    with (shared_directory / "prepare").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        kept = common / "environment"
-        if not kept.exists():
-            kept.write_bytes(pickle.dumps(_prepared()))
-        found: Environment | NotReady = pickle.loads(kept.read_bytes())
+        cached = shared_directory / "environment"
+        if not cached.exists():
+            cached.write_bytes(pickle.dumps(_prepared()))
+        found: Environment | NotReady = pickle.loads(cached.read_bytes())
     if isinstance(found, NotReady):
         pytest.fail(str(found), pytrace=False)
     return found
@@ -147,7 +147,7 @@ def _prepared() -> Environment | NotReady:
     except NotReady as problem:
         return problem
     kubectl = environment.setting.kubectl
-    _remove(kubectl, _left_by_sessions_that_are_no_more(kubectl))
+    _remove(kubectl, _stale_namespaces(kubectl))
     return environment
 
 
@@ -167,14 +167,14 @@ def _begin_removal(kubectl: Kubectl) -> None:
         kubectl.delete("namespace", [kubectl.namespace], "--wait=false")
 
 
-def _left_by_sessions_that_are_no_more(kubectl: Kubectl) -> set[str]:
+def _stale_namespaces(kubectl: Kubectl) -> set[str]:
     """Return the namespaces of pytest sessions on this host whose process has exited."""
     labelled = kubectl.list("namespaces", SESSION_LABEL)
     sessions = {n["metadata"]["name"]: str(n["metadata"]["labels"][SESSION_LABEL]).rpartition(".") for n in labelled}
-    return {name for name, (host, _, pid) in sessions.items() if host == f"h{HOST}" and not _lives(int(pid))}
+    return {name for name, (host, _, pid) in sessions.items() if host == f"h{HOST}" and not _is_running(int(pid))}
 
 
-def _lives(pid: int) -> bool:
+def _is_running(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

@@ -20,9 +20,9 @@ from ccf_operator.render.node_spec import Platform
 from e2e.bench import by_operator, by_script, timeline
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.footprint import footprints
-from e2e.bench.milestones import Cast, shown
+from e2e.bench.milestones import PodRoles, pod_milestones
 from e2e.bench.recorder import Recorder
-from e2e.bench.result import Footprint, Run, Who, describe_footprint, table
+from e2e.bench.result import Footprint, Run, Variant, describe_footprint, table
 from e2e.bench.setup import Setup
 from e2e.harness.agents import Agent
 from e2e.harness.environment import Environment, NotReady, prepare
@@ -39,7 +39,7 @@ def main() -> int:
     """Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
     parser = argparse.ArgumentParser(prog=PROGRAM, description=__doc__)
     parser.add_argument("--runs", type=int, default=RUNS, help=f"recoveries by each (default {RUNS})")
-    parser.add_argument("--only", choices=[who.value for who in Who], help="only one kind of recovery")
+    parser.add_argument("--only", choices=[who.value for who in Variant], help="only one kind of recovery")
     parser.add_argument("--timeline", action="store_true", help="list the events of each recovery")
     parser.add_argument("--no-footprint", action="store_true", help="do not measure the agents' memory and CPU")
     options = parser.parse_args()
@@ -48,7 +48,7 @@ def main() -> int:
     except NotReady as problem:
         say(str(problem))
         return 2
-    wanted = [Who(options.only)] if options.only else list(Who)
+    wanted = [Variant(options.only)] if options.only else list(Variant)
     runs, earlier = list[Run](), list[Run]()
     measured = list[Footprint]()
     try:
@@ -56,10 +56,10 @@ def main() -> int:
             # Rotate the order, so that a gradual slowdown affects all variants equally.
             first = number % len(wanted)
             for who in wanted[first:] + wanted[:first]:
-                measures = who is Who.AGENTS and number == options.runs - 1 and not options.no_footprint
+                measures = who is Variant.AGENTS and number == options.runs - 1 and not options.no_footprint
                 runs.append(run(environment, who, measured if measures else None, shows_timeline=options.timeline))
         with earlier_operator(environment):
-            earlier.extend(run(environment, Who.OPERATOR) for _ in range(options.runs if EARLIER else 0))
+            earlier.extend(run(environment, Variant.OPERATOR) for _ in range(options.runs if EARLIER else 0))
     except (NeverHappened, KubectlFailed, RuntimeError, TimeoutError) as problem:
         say(f"stopped: {problem}")
         return 1
@@ -68,13 +68,16 @@ def main() -> int:
             print(table(runs), *map(describe_footprint, measured), sep="\n", flush=True)
         if earlier:
             print(
-                f"\n{EARLIER}:", table([*earlier, *(it for it in runs if it.who is Who.SCRIPT)]), sep="\n", flush=True
+                f"\n{EARLIER}:",
+                table([*earlier, *(it for it in runs if it.who is Variant.SCRIPT)]),
+                sep="\n",
+                flush=True,
             )
     return 0
 
 
 def run(
-    environment: Environment, who: Who, measured: list[Footprint] | None = None, *, shows_timeline: bool = False
+    environment: Environment, who: Variant, measured: list[Footprint] | None = None, *, shows_timeline: bool = False
 ) -> Run:
     """Recover a new network in its own namespace. If `measured` is given, add the agents' footprints to it."""
     setting = environment.in_namespace(f"bench-{who.value}-{secrets.token_hex(2)}")
@@ -85,7 +88,7 @@ def run(
         network = Network(setting)
         network.open()
         network.write(5)
-        with running_agents(network) if who is Who.AGENTS else nullcontext(()) as agents:
+        with running_agents(network) if who is Variant.AGENTS else nullcontext(()) as agents:
             with Recorder(kubectl) as recorder:
                 zero, found = _recovered(environment, who, network, recorder)
             if shows_timeline:
@@ -112,22 +115,22 @@ def remove(environment: Environment, kubectl: Kubectl) -> None:
     eventually(f"nothing is left of {kubectl.namespace}", gone, within=180, every=1)
 
 
-def _recovered(environment: Environment, who: Who, network: Network, recorder: Recorder) -> tuple[float, Run]:
+def _recovered(environment: Environment, who: Variant, network: Network, recorder: Recorder) -> tuple[float, Run]:
     """Kill the majority, and return the time of that with the result."""
     primary = network.primary()
     backups = sorted(set(network.trusted()) - {primary})
     setup = Setup(network, recorder, network.object(), killed=[primary, backups[0]], survivor=backups[1])
-    if who is Who.SCRIPT:
+    if who is Variant.SCRIPT:
         environment.operator.scale(0)
-        asyncio.run(by_script.forget_evidence(setup))
+        asyncio.run(by_script.remove_pod_finalizers(setup))
     zero = setup.kill()
-    if who is not Who.SCRIPT:
-        winner, marks = by_operator.recover(setup, has_agents=who is Who.AGENTS)
+    if who is not Variant.SCRIPT:
+        winner, marks = by_operator.recover(setup, has_agents=who is Variant.AGENTS)
     else:
         platform = Platform(environment.operator_image, network.setting.cluster_domain)
         winner, marks = by_script.recover(setup, platform)
-    cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
-    took = {**shown(recorder.events, cast), **marks}
+    roles = PodRoles(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
+    took = {**pod_milestones(recorder.events, roles), **marks}
     return zero, Run(
         who, {milestone: took[milestone] - zero for milestone in sorted(took, key=lambda milestone: took[milestone])}
     )

@@ -29,7 +29,7 @@ from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_priva
 
 QUIET_SECONDS = 20
 RESTORES = 3
-WITHIN = 900
+TIMEOUT = 900
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
@@ -89,8 +89,8 @@ def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
     spec = {"network": bank.name, "destination": place}
     bank.kubectl.apply({"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFBackup", "metadata": {"name": "b"}, "spec": spec})
     with ThreadPoolExecutor() as pool:
-        wait = ("wait", "ccfbackup/b", "--for=condition=Verified", f"--timeout={WITHIN}s")
-        verified = pool.submit(bank.kubectl.run, *wait, timeout=WITHIN)
+        wait = ("wait", "ccfbackup/b", "--for=condition=Verified", f"--timeout={TIMEOUT}s")
+        verified = pool.submit(bank.kubectl.run, *wait, timeout=TIMEOUT)
         yield f"beside the copy: {_describe(commit_latencies(primary, verified.done))}"
         verified.result()
     yield f"after the copy: {without_a_copy()}"
@@ -98,8 +98,8 @@ def _back_up(bank: Network, place: dict[str, Any]) -> Iterator[str]:
 
 def _describe(latencies: list[float]) -> str:
     centiles = [1000 * seconds for seconds in statistics.quantiles(latencies, n=100)]
-    said = ", ".join(f"{centile}th centile {centiles[centile - 1]:.0f} ms" for centile in (50, 95, 99))
-    return f"{len(latencies)} commits; {said}"
+    text_parts = ", ".join(f"{centile}th centile {centiles[centile - 1]:.0f} ms" for centile in (50, 95, 99))
+    return f"{len(latencies)} commits; {text_parts}"
 
 
 def _open_again(how: str, again: Network) -> Generator[str, None, tuple[float, float]]:
@@ -112,14 +112,14 @@ def _open_again(how: str, again: Network) -> Generator[str, None, tuple[float, f
         return f"{how}: {step} after {time.monotonic() - began:.1f} s"
 
     again.create()
-    again.adopt(WITHIN)
+    again.adopt(TIMEOUT)
     adopted = time.monotonic() - began
     yield reached("on a volume, and adopted")
-    again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired", WITHIN)
+    again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired", TIMEOUT)
     yield reached("recovered")
-    again.approve_as_told()
+    again.run_approval_command()
     yield reached("approved")
-    again.let_members_act_until("it is open", lambda status: status["recoveries"] == 1, WITHIN)
+    again.let_members_act_until("it is open", lambda status: status["recoveries"] == 1, TIMEOUT)
     opened = time.monotonic() - began
     yield reached("open on three nodes")
     volumes = sorted(again.volumes())

@@ -9,14 +9,14 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.status import Phase
 from e2e.bench.milestones import Milestone, first_status, statuses
 from e2e.bench.recorder import WatchEvent
-from e2e.bench.setup import PATIENCE, Marks, Setup
+from e2e.bench.setup import STEP_TIMEOUT, Marks, Setup
 
 Status = Mapping[str, Any]
 
 
 def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
     """Wait for `AwaitingMembers`, and act for the members unless they have agents. Return the winner and the times."""
-    asked = setup.recorder.wait_for("the members are asked", members_are_asked, within=PATIENCE)
+    asked = setup.recorder.wait_for("the members are asked", status_if_awaiting_members, within=STEP_TIMEOUT)
     winner = asked["attempt"]["winner"]
     nodes = [winner["node"], *_joined(asked)]
     let_open = setup.let_agents_open if has_agents else setup.let_members_open
@@ -29,7 +29,7 @@ def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
     return winner["node"], {**marks, **{milestone: at for milestone, at in reached.items() if at is not None}}
 
 
-def members_are_asked(events: Sequence[WatchEvent]) -> Status | None:
+def status_if_awaiting_members(events: Sequence[WatchEvent]) -> Status | None:
     """Return the network's latest status if it is `AwaitingMembers`. Later pod events are ignored."""
     newest = next((status for _, status in statuses(events[::-1])), {})
     return newest if newest.get("phase") == Phase.AWAITING_MEMBERS.value else None

@@ -27,7 +27,7 @@ from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import Platform, order
 from e2e.bench.milestones import Milestone, all_ended, all_gone
 from e2e.bench.recorder import WatchEvent
-from e2e.bench.setup import EVERY, PATIENCE, Marks, Setup, node_client, url
+from e2e.bench.setup import POLL_INTERVAL, STEP_TIMEOUT, Marks, Setup, node_client, url
 
 
 def recover(setup: Setup, platform: Platform) -> tuple[str, Marks]:
@@ -38,7 +38,7 @@ def recover(setup: Setup, platform: Platform) -> tuple[str, Marks]:
     return script.winner.name, {**marks, **setup.let_members_open(script.winner.name, script.certificate, nodes)}
 
 
-async def forget_evidence(setup: Setup) -> None:
+async def remove_pod_finalizers(setup: Setup) -> None:
     """Remove the operator's finalizer, so that deleted pods disappear as soon as the kubelet has stopped them."""
     async with await Gateway.connect(setup.network.kubectl.kubeconfig) as gateway:
         for pod in setup.network.pods():
@@ -128,7 +128,7 @@ class Script:
         await self._wait("deleted pods are gone", lambda so_far: all_gone(so_far, pods))
 
     async def _wait(self, what: str, find: Callable[[list[WatchEvent]], object]) -> None:
-        await asyncio.to_thread(self._setup.recorder.wait_for, what, find, within=PATIENCE)
+        await asyncio.to_thread(self._setup.recorder.wait_for, what, find, within=STEP_TIMEOUT)
 
     async def _until(
         self, http: httpx.AsyncClient, records: Iterable[NodeRecord], check: Callable[[Any], bool]
@@ -137,12 +137,12 @@ class Script:
 
     async def _until_one(self, http: httpx.AsyncClient, record: NodeRecord, check: Callable[[Any], bool]) -> None:
         address = await asyncio.to_thread(self._setup.address, record.name)
-        async with asyncio.timeout(PATIENCE):
-            while not await _says(http, address, check):  # noqa: ASYNC110 — a node can only be polled
-                await asyncio.sleep(EVERY)
+        async with asyncio.timeout(STEP_TIMEOUT):
+            while not await _state_matches(http, address, check):  # noqa: ASYNC110 — a node can only be polled
+                await asyncio.sleep(POLL_INTERVAL)
 
 
-async def _says(http: httpx.AsyncClient, address: str, check: Callable[[Any], bool]) -> bool:
+async def _state_matches(http: httpx.AsyncClient, address: str, check: Callable[[Any], bool]) -> bool:
     try:
         answer = await http.get(url(address, "/node/state"))
     except httpx.HTTPError:

@@ -15,7 +15,7 @@ from e2e.bench.__main__ import say
 from e2e.bench.filled_network import fill_ledger, new_network, propose_snapshot
 from e2e.harness.consortium import Consortium
 from e2e.harness.environment import ROOT, Environment
-from e2e.harness.ledger_files import leave_on_volumes
+from e2e.harness.ledger_files import import_onto_volumes
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
 from members import GeneratedMember
@@ -47,14 +47,14 @@ def open_by_adoption(network: Network, cached: Path, directories: Sequence[str])
     network.create()
     network.wait_for_phase("AwaitingOpen")
     given = {volume: [cached / name for name in directories] for volume in network.volumes()}
-    leave_on_volumes(network, given, (cached / _CERTIFICATE).read_text())
+    import_onto_volumes(network, given, (cached / _CERTIFICATE).read_text())
     network.create()
-    network.decide("Adopt", _offer(network.wait_for("adoption is offered", _offer, within=300)))
-    network.approve_if_asked()
+    network.decide("Adopt", _adoption_token(network.wait_for("adoption is offered", _adoption_token, within=300)))
+    network.approve_if_required()
     network.let_members_recover(within=900)
 
 
-def _offer(status: dict[str, Any]) -> str:
+def _adoption_token(status: dict[str, Any]) -> str:
     """Return the adoption token, or an empty string. Earlier operators store it in `found`."""
     return str((status.get("orphanedVolumes") or status.get("found") or {}).get("token", ""))
 
@@ -64,10 +64,10 @@ def _save(network: Network, directory: Path) -> None:
     generation = network.setting.faults.volume_path(network.kubectl, volume) / "gen-0"
     least = propose_snapshot(network)
 
-    def is_made() -> bool:
+    def snapshot_exists() -> bool:
         return any(int(it.name.split("_")[1]) >= least for it in (generation / SNAPSHOTS).glob("*.committed"))
 
-    eventually("the primary has made a snapshot", is_made, within=60)
+    eventually("the primary has made a snapshot", snapshot_exists, within=60)
     certificate = network.identity()[_CERTIFICATE]
     network.delete()
     for name in (LEDGER, SNAPSHOTS):

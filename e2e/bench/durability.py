@@ -12,7 +12,7 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench.__main__ import say
-from e2e.bench.filled_network import NEVER, main, new_network
+from e2e.bench.filled_network import NO_SNAPSHOTS, main, new_network
 from e2e.harness.client import lengthen_ledger
 from e2e.harness.environment import Environment
 from e2e.harness.network import Network
@@ -33,7 +33,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
             network.spec |= {
                 "storage": {"storageClassName": storage_class, "durability": mode},
                 "ledgerSignatures": {"delay": "100ms"},
-                "snapshots": {"txCount": NEVER},
+                "snapshots": {"txCount": NO_SNAPSHOTS},
             }
             network.open()
         networks["Synchronous"].kubectl.run("wait", f"ccf/{Network.name}", "--for=condition=Durable")

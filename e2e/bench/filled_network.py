@@ -24,7 +24,7 @@ ENTRY = 20_000
 """Bytes of one entry of the journal."""
 OPEN_CHUNK = 400
 """An upper bound for the number of such entries in a ledger file of the default size."""
-NEVER = 1_000_000_000
+NO_SNAPSHOTS = 1_000_000_000
 """A snapshot interval, in transactions, that effectively disables snapshots."""
 
 

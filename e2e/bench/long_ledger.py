@@ -22,14 +22,14 @@ from e2e.bench import by_operator
 from e2e.bench.cached_ledger import cached_ledger, open_by_adoption
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import (
-    NEVER,
+    NO_SNAPSHOTS,
     fill_ledger,
     main,
     new_network,
     tail_of,
     write_tail_after_snapshot,
 )
-from e2e.bench.milestones import Cast, Milestone, shown
+from e2e.bench.milestones import Milestone, PodRoles, pod_milestones
 from e2e.bench.recorder import Recorder
 from e2e.bench.setup import Setup
 from e2e.harness.environment import Environment
@@ -89,7 +89,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
 
 def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
     if not EARLIER:
-        network.spec["snapshots"] = {"txCount": NEVER}
+        network.spec["snapshots"] = {"txCount": NO_SNAPSHOTS}
     open_by_adoption(network, cached, (LEDGER,))
     fill_ledger(network, tail)
     for volume in network.volumes():  # The winner always creates a snapshot when its service opens.
@@ -132,11 +132,11 @@ def _recover(network: Network) -> Result:
         ledger = min(_used(network, claim, "ledger_*") for claim in before)
         zero = setup.kill()
         winner, marks = by_operator.recover(setup)
-    cast = Cast(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
+    roles = PodRoles(killed=frozenset(setup.killed), old=frozenset(setup.old), winner=winner)
     volumes = {claim: _used(network, claim) for claim in network.volumes()}
     chosen = network.volume_of(winner)
     return Result(
-        {milestone: at - zero for milestone, at in {**shown(recorder.events, cast), **marks}.items()},
+        {milestone: at - zero for milestone, at in {**pod_milestones(recorder.events, roles), **marks}.items()},
         ledger=ledger,
         written=max(size - before.get(claim, 0) for claim, size in volumes.items() if claim != chosen),
         memory=_peak_memory(winner),

@@ -28,7 +28,7 @@ class Milestone(StrEnum):
 
 
 @dataclass(frozen=True)
-class Cast:
+class PodRoles:
     """The names of the pods in each role."""
 
     killed: frozenset[str]
@@ -36,17 +36,17 @@ class Cast:
     winner: str
 
 
-def shown(events: Sequence[WatchEvent], cast: Cast) -> dict[Milestone, float]:
+def pod_milestones(events: Sequence[WatchEvent], roles: PodRoles) -> dict[Milestone, float]:
     """Return the time of each milestone that pod events show, on the clock of the events."""
     candidates = list(dict.fromkeys(event.name for event in events if _is_candidate(event)))
     created = [first_where(events, lambda event, name=name: event.name == name) for name in candidates]  # type: ignore[misc]
     known = [at for at in created if at is not None]
     found = {
-        Milestone.PROOF: all_ended(events, cast.killed),
-        Milestone.FENCED: all_ended(events, cast.old),
+        Milestone.PROOF: all_ended(events, roles.killed),
+        Milestone.FENCED: all_ended(events, roles.old),
         Milestone.FIRST_CANDIDATE: min(known, default=None),
         Milestone.CANDIDATES: max(known, default=None),
-        Milestone.LOSERS_GONE: all_ended(events, set(candidates) - {cast.winner}),
+        Milestone.LOSERS_GONE: all_ended(events, set(candidates) - {roles.winner}),
     }
     return {milestone: at for milestone, at in found.items() if at is not None}
 

@@ -17,7 +17,7 @@ from e2e.harness.waiting import NeverHappened
 T = TypeVar("T")
 
 KINDS = ("pods", "ccfnetworks")
-_PIECE = 65536
+_CHUNK_SIZE = 65536
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ class Recorder:
             return found
 
     def _read(self, kind: str, stream: IO[bytes]) -> None:
-        for event in documents(lambda: stream.read1(_PIECE).decode()):  # type: ignore[attr-defined]
+        for event in documents(lambda: stream.read1(_CHUNK_SIZE).decode()):  # type: ignore[attr-defined]
             watch_event = WatchEvent(time.monotonic(), kind, event["type"] == "DELETED", event["object"])
             with self._changed:
                 self.events.append(watch_event)

@@ -19,7 +19,7 @@ TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.01
 """The limits for an agent that only witnesses."""
 
 
-class Who(StrEnum):
+class Variant(StrEnum):
     """Who recovered the network."""
 
     OPERATOR = "operator"
@@ -48,7 +48,7 @@ class Footprint:
 class Run:
     """One recovery; times in seconds after the last process was killed."""
 
-    who: Who
+    who: Variant
     took: Mapping[Milestone, float]
 
     @property
@@ -79,43 +79,46 @@ class Line:
 
 def lines(runs: Sequence[Run]) -> list[Line]:
     """One line for each milestone."""
-    return [Line(m, *(_median(runs, who, m) for who in (Who.OPERATOR, Who.SCRIPT, Who.AGENTS))) for m in Milestone]
+    return [
+        Line(m, *(_median(runs, who, m) for who in (Variant.OPERATOR, Variant.SCRIPT, Variant.AGENTS)))
+        for m in Milestone
+    ]
 
 
 def reactions(runs: Sequence[Run]) -> list[float]:
     """Return the operator's reaction times in ascending order."""
-    return sorted(run.reaction for run in runs if run.who is Who.OPERATOR and run.reaction is not None)
+    return sorted(run.reaction for run in runs if run.who is Variant.OPERATOR and run.reaction is not None)
 
 
 def table(runs: Sequence[Run]) -> str:
     """Format the results for the terminal."""
-    count = {who: sum(run.who is who for run in runs) for who in Who}
-    has_agents = count[Who.AGENTS] > 0
-    with_agents = f", and of {count[Who.AGENTS]} with member agents" if has_agents else ""
-    said = [
-        f"medians of {count[Who.OPERATOR]} recoveries by the operator and {count[Who.SCRIPT]} by the script"
+    count = {who: sum(run.who is who for run in runs) for who in Variant}
+    has_agents = count[Variant.AGENTS] > 0
+    with_agents = f", and of {count[Variant.AGENTS]} with member agents" if has_agents else ""
+    text_parts = [
+        f"medians of {count[Variant.OPERATOR]} recoveries by the operator and {count[Variant.SCRIPT]} by the script"
         f"{with_agents}; "
         "seconds after the last process of the majority was killed",
         f"{'':26}{'operator':>10}{'script':>10}{'ratio':>8}" + (f"{'agents':>10}{'ratio':>8}" if has_agents else ""),
     ]
     found = lines(runs)
-    said += [
+    text_parts += [
         f"{line.milestone:26}{_text(line.operator):>10}{_text(line.script):>10}{_text(line.ratio):>8}"
         + (f"{_text(line.agents):>10}{_text(line.agents_ratio):>8}" if has_agents else "")
         for line in found
     ]
     last = next(line for line in found if line.milestone is Milestone.OPEN)
-    said.append(f"loss to open, operator to script: {_text(last.ratio)} (target: below {TARGET_RATIO:g})")
+    text_parts.append(f"loss to open, operator to script: {_text(last.ratio)} (target: below {TARGET_RATIO:g})")
     if has_agents:
         ratio = _text(last.agents_ratio)
-        said.append(f"loss to open, agents to script: {ratio} (target: at most {TARGET_AGENTS_RATIO:g})")
+        text_parts.append(f"loss to open, agents to script: {ratio} (target: at most {TARGET_AGENTS_RATIO:g})")
     took = reactions(runs)
     if took:
-        said.append(
+        text_parts.append(
             f"proof shown to first candidate created: median {median(took):.2f} s, longest {took[-1]:.2f} s "
             f"(target: below {TARGET_REACTION:g} s)"
         )
-    return "\n".join(said)
+    return "\n".join(text_parts)
 
 
 def describe_footprint(footprint: Footprint) -> str:
@@ -126,7 +129,7 @@ def describe_footprint(footprint: Footprint) -> str:
     )
 
 
-def _median(runs: Sequence[Run], who: Who, milestone: Milestone) -> float | None:
+def _median(runs: Sequence[Run], who: Variant, milestone: Milestone) -> float | None:
     known = [run.took[milestone] for run in runs if run.who is who and milestone in run.took]
     return median(known) if known else None
 

@@ -19,7 +19,7 @@ from typing import Any
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench.earlier_operator import EARLIER, earlier_operator
-from e2e.bench.filled_network import NEVER, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
+from e2e.bench.filled_network import NO_SNAPSHOTS, fill_ledger, main, new_network, open_with_ledger, snapshot_interval
 from e2e.bench.recorder import Recorder, WatchEvent
 from e2e.harness.cli_user import CliUser, prepare_cli_user
 from e2e.harness.consortium import Consortium
@@ -28,7 +28,7 @@ from e2e.harness.network import Network
 from e2e.harness.operator_member import add_operator_member
 from members import generate_member
 
-WITHIN = 900
+TIMEOUT = 900
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
@@ -42,11 +42,11 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         bank.spec["pods"] = {"hostSpread": "Preferred"}
         bank.consortium = Consortium(threshold=1, members=[generate_member("alice")])
         if not EARLIER:
-            bank.spec["snapshots"] = {"txCount": NEVER}
+            bank.spec["snapshots"] = {"txCount": NO_SNAPSHOTS}
         bank.open()
         fill_ledger(bank, size)
-        at = prepare_cli_user(bank, Path(keys))
-        yield f"script: {_timed(bank, partial(_replace_by_hand, at))}"
+        cli = prepare_cli_user(bank, Path(keys))
+        yield f"script: {_timed(bank, partial(_replace_by_hand, cli))}"
 
 
 def _timed(bank: Network, replace: Callable[[Recorder], object]) -> str:
@@ -62,27 +62,27 @@ def _timed(bank: Network, replace: Callable[[Recorder], object]) -> str:
     with bank.writer, Recorder(bank.kubectl, ("ccfnetworks",)) as recorder:
         began = time.monotonic()
         replace(recorder)
-        took = recorder.wait_for("three new nodes serve, and have caught up", replaced_at, within=WITHIN) - began
+        took = recorder.wait_for("three new nodes serve, and have caught up", replaced_at, within=TIMEOUT) - began
         bank.check_nothing_is_missing()
     return f"{took:.1f} s; longest pause of commits {bank.writer.longest_pause():.1f} s"
 
 
-def _replace_by_hand(at: CliUser, recorder: Recorder) -> None:
-    bank, proposal = at.bank, at.keys / "remove.json"
+def _replace_by_hand(cli: CliUser, recorder: Recorder) -> None:
+    bank, proposal = cli.bank, cli.keys / "remove.json"
     old = [record["nodeId"] for record in bank.records()]
 
     def wait_for(what: str, check: Callable[[dict[str, Any]], bool]) -> None:
         """Read a fresh status at each event, because the event can be older than the script's last action."""
-        recorder.wait_for(what, lambda _events: check(bank.status()) or None, within=WITHIN)
+        recorder.wait_for(what, lambda _events: check(bank.status()) or None, within=TIMEOUT)
 
     bank.kubectl.apply(bank.manifest(nodes=4))
     for node in old:
         # Earlier operators have no `requiredAction`, so this looks for the name of CCF's action.
         wait_for("a node waits", lambda status: "transition_node_to_trusted" in status.get("nextStep", ""))
-        at.member("alice", "trust")
+        cli.member("alice", "trust")
         wait_for("it serves", lambda status: status["readyNodes"] == "4/4")
         proposal.write_text(json.dumps({"actions": [{"name": "remove_node", "args": {"node_id": node}}]}))
-        at.member("alice", "propose", str(proposal))
+        cli.member("alice", "propose", str(proposal))
     bank.kubectl.apply(bank.manifest())
 
 

@@ -16,13 +16,13 @@ from ccf_operator.kube.gateway import Raw
 from ccf_operator.model import names
 from e2e.bench.milestones import Milestone, address
 from e2e.bench.recorder import Recorder
-from e2e.harness.consortium import NodeInterface, patiently
+from e2e.harness.consortium import NodeInterface, retry
 from e2e.harness.network import Network
 from e2e.harness.waiting import NeverHappened
 
-PATIENCE = 600.0
+STEP_TIMEOUT = 600.0
 """The timeout of each step, in seconds. Without snapshots, joiners need two minutes to copy a gigabyte."""
-EVERY = 0.05
+POLL_INTERVAL = 0.05
 """Seconds between two requests to a node."""
 
 Marks = dict[Milestone, float]
@@ -46,8 +46,8 @@ class Setup:
 
     def kill(self) -> float:
         """Kill the processes of the majority concurrently, and return the time of completion."""
-        with ThreadPoolExecutor() as hands:
-            list(hands.map(self.network.kill, self.killed))
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self.network.kill, self.killed))
         return time.monotonic()
 
     def let_members_open(self, winner: str, certificate: str, nodes: Sequence[str]) -> Marks:
@@ -55,8 +55,8 @@ class Setup:
         asked = time.monotonic()
         network = self.network
         interface = network.interface(winner, certificate)
-        patiently("the members accept", lambda: network.consortium.accept_recovery(interface))
-        patiently("the members submit shares", lambda: network.consortium.submit_shares(interface))
+        retry("the members accept", lambda: network.consortium.accept_recovery(interface))
+        retry("the members submit shares", lambda: network.consortium.submit_shares(interface))
         return {Milestone.ASKED: asked, **self._finish(interface, nodes)}
 
     def let_agents_open(self, winner: str, certificate: str, nodes: Sequence[str]) -> Marks:
@@ -68,25 +68,25 @@ class Setup:
         network = self.network
         asyncio.run(self._open(nodes))
         marks = {Milestone.OPEN: time.monotonic()}
-        missing = patiently("all that was committed is read back", lambda: [network.client.missing(interface)])
+        missing = retry("all that was committed is read back", lambda: [network.client.missing(interface)])
         if missing[-1]:
             raise RuntimeError(f"committed before, missing now: {missing[-1]}")
         return marks
 
     def address(self, pod: str) -> str:
         """The address of a running node."""
-        return self.recorder.wait_for(f"{pod} runs", lambda events: address(events, pod), within=PATIENCE)
+        return self.recorder.wait_for(f"{pod} runs", lambda events: address(events, pod), within=STEP_TIMEOUT)
 
     async def _open(self, nodes: Sequence[str]) -> None:
         """Wait until `ready/app` succeeds on a quorum of the nodes, which means that the opening is committed."""
         async with node_client() as http:
-            deadline = time.monotonic() + PATIENCE
+            deadline = time.monotonic() + STEP_TIMEOUT
             while time.monotonic() < deadline:
                 answers = await asyncio.gather(*(_is_ready(http, self.address(node)) for node in nodes))
                 if sum(answers) >= majority(len(nodes)):
                     return
-                await asyncio.sleep(EVERY)
-        raise NeverHappened(f"the service is open on a quorum: not within {PATIENCE:g} s")
+                await asyncio.sleep(POLL_INTERVAL)
+        raise NeverHappened(f"the service is open on a quorum: not within {STEP_TIMEOUT:g} s")
 
 
 def node_client() -> httpx.AsyncClient:

@@ -25,7 +25,7 @@ from e2e.cluster.say import ClusterError, say
 
 KUBERNETES_VERSION = "v1.34.4"
 _VERSION_PACKAGE = "k8s.io/component-base/version"
-_SAY_EVERY = 15.0
+_PROGRESS_INTERVAL = 15.0
 
 # Every Go program of the tests is built with these settings, so that the standard library is compiled only once.
 # Debug information and frequent garbage collection take about a third of the compiler's time.
@@ -160,7 +160,7 @@ def _build(module: Module, into: Path) -> None:
         reader.start()
         while True:
             try:
-                build.wait(_SAY_EVERY)
+                build.wait(_PROGRESS_INTERVAL)
                 break
             except subprocess.TimeoutExpired:
                 say(f"{module.name}: {len(lines)} of at most {total} packages compiled")

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 # These directories change often and are never part of an image.
-_NOISE = {".git", ".venv", "__pycache__", ".mypy_cache", ".ruff_cache", ".pytest_cache", ".hypothesis"}
+_IGNORED_DIRECTORIES = {".git", ".venv", "__pycache__", ".mypy_cache", ".ruff_cache", ".pytest_cache", ".hypothesis"}
 
 
 def copied_sources(dockerfile: str) -> list[str]:
@@ -59,7 +59,7 @@ def _files(context: Path, source: str) -> list[Path]:
         if root.is_file():
             found.append(root)
         for directory, children, names in os.walk(root):
-            children[:] = sorted(set(children) - _NOISE)
+            children[:] = sorted(set(children) - _IGNORED_DIRECTORIES)
             files = (Path(directory) / name for name in sorted(names) if not name.endswith(".pyc"))
             found += [file for file in files if file.is_file()]
     return found

@@ -143,8 +143,8 @@ def stop_api_server() -> None:
     The API server gets a short grace period. It would wait for its watchers to disconnect, and it has no state of its
     own.
     """
-    API_SERVER.stop(patience=2)
-    ETCD.stop(patience=20)
+    API_SERVER.stop(grace_seconds=2)
+    ETCD.stop(grace_seconds=20)
 
 
 def _write_corefile() -> Path:

@@ -19,7 +19,7 @@ from e2e.cluster.say import ClusterError
 
 # By default, the API server spends half of its CPU time on garbage collection. Near the memory limit, Go collects as
 # often as needed to stay below it.
-GARBAGE = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
+GO_GC_SETTINGS = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
 
 
 @dataclass(frozen=True)
@@ -61,18 +61,18 @@ class Daemon:
                 stderr=log,
                 cwd="/",
                 start_new_session=True,
-                env={**os.environ, **GARBAGE},
+                env={**os.environ, **GO_GC_SETTINGS},
             )
         self._record.write_text(json.dumps({"pid": process.pid, "started": _start_time(process.pid)}))
 
-    def stop(self, sent: signal.Signals = signal.SIGTERM, patience: float = 5.0) -> None:
+    def stop(self, sent: signal.Signals = signal.SIGTERM, grace_seconds: float = 5.0) -> None:
         """Send the signal `sent`, and then SIGKILL after the grace period. Child processes get no signal."""
         pid = self.pid
         if pid is None:
             return
         with suppress(ProcessLookupError):
             os.kill(pid, sent)
-        deadline = time.monotonic() + patience
+        deadline = time.monotonic() + grace_seconds
         while self.pid is not None:
             if time.monotonic() > deadline:
                 with suppress(ProcessLookupError):

@@ -56,7 +56,7 @@ def build(name: str, context: Path, dockerfile: Path, arguments: Mapping[str, st
             _build(reference(name), context, dockerfile, given, archive)
         archive.touch()
         (directory / f"{_file_name(name)}.newest").write_text(archive.name)
-        _forget_old(directory, name)
+        _prune_archives(directory, name)
     return archive
 
 
@@ -84,7 +84,7 @@ def tag(image: str, name: str) -> str:
     new = reference(name)
     for one in machines():
         if machine.is_running(one):
-            containers.tag_image(one, _held(one, image), new)
+            containers.tag_image(one, _stored_name(one, image), new)
     say(f"{image} is {new} as well")
     return new
 
@@ -95,7 +95,7 @@ def full_names(image: str) -> tuple[str, ...]:
     return (tagged, f"docker.io/{tagged}", f"docker.io/library/{tagged}", f"docker.io/local/{tagged}")
 
 
-def _held(one: Machine, image: str) -> str:
+def _stored_name(one: Machine, image: str) -> str:
     """Return the full name under which a Kubernetes node stores an image."""
     held = [name for name in containers.images(one) if name in full_names(image)]
     if not held:
@@ -221,7 +221,7 @@ def _pip_configuration(environment: Mapping[str, str]) -> str:
     return "\n".join(["[global]", *lines, ""])
 
 
-def _forget_old(directory: Path, name: str) -> None:
+def _prune_archives(directory: Path, name: str) -> None:
     archives = sorted(directory.glob(f"{_file_name(name)}-*.tar"), key=lambda path: path.stat().st_mtime)
     for archive in archives[:-_ARCHIVES_KEPT]:
         archive.unlink()

@@ -92,7 +92,7 @@ def restart_kubelet(one: Machine) -> None:
 def save_objects(name: str) -> None:
     """Save a named backup of etcd. The API server is unavailable for a few seconds."""
     control_plane.stop_api_server()
-    memory.keep(name)
+    memory.save(name)
     control_plane.start_api_server(ensure_binaries())
     _wait_for_api_server(administrator())
 
@@ -109,7 +109,7 @@ def restore_objects(name: str) -> None:
     for one in running:
         machine.stop_kubelet(one)
     control_plane.stop_api_server()
-    memory.put_back(name)
+    memory.restore(name)
     control_plane.start_api_server(binaries)
     api = administrator()
     _wait_for_api_server(api)
@@ -187,7 +187,7 @@ def _power_on(one: Machine, binaries: Path) -> None:
     if machine.is_running(one):
         return
     machine.power_off(one)
-    network.regain(one)
+    network.reconnect(one)
     _boot(one, binaries)
     machine.start_kubelet(one, binaries)
 

@@ -76,7 +76,7 @@ def start_kubelet(machine: Machine, binaries: Path) -> None:
 
 def start_program(machine: Machine, program: Path, arguments: list[str]) -> None:
     """Start a daemon in a running node's mount namespace, unless it already runs. It stops with the node."""
-    command = [*_in_its_mounts(machine), str(program), *arguments]
+    command = [*_enter_mount_namespace(machine), str(program), *arguments]
     Daemon(f"{machine.name}-{program.name}").start(command, _daemon_group(machine))
 
 
@@ -92,17 +92,17 @@ def power_off(*machines: Machine) -> None:
     """
     cgroups.stop_all([machine.cgroup for machine in machines])
     if network.exists():
-        network.lose(machines)
+        network.disconnect(machines)
     for machine in machines:
         if (process := containerd(machine).pid) is not None:
             for disk in _created_disks(machine):
                 disk.cut_power(process)
     for machine in machines:
-        _end_processes(machine)
+        _kill_processes(machine)
     wait_until_detached([disk for machine in machines for disk in _created_disks(machine)])
 
 
-def _end_processes(machine: Machine) -> None:
+def _kill_processes(machine: Machine) -> None:
     daemons = (kubelet(machine), containerd(machine))
     cgroups.kill_all(machine.cgroup, first=tuple(pid for daemon in daemons if (pid := daemon.pid) is not None))
     cgroups.remove(machine.cgroup)
@@ -135,25 +135,25 @@ def _created_disks(machine: Machine) -> list[Disk]:
     return [disk for disk in disks(machine) if disk.image.exists()]
 
 
-def mount_memory(machine: Machine, path: Path, size: str) -> None:
+def mount_tmpfs(machine: Machine, path: Path, size: str) -> None:
     """Mount a tmpfs of a size such as `4m` on a running Kubernetes node, or resize the existing one.
 
     The mount is visible only to that node. Use `host_path` to access it.
     """
     path.mkdir(parents=True, exist_ok=True)
-    there = [*_in_its_mounts(machine), "mount"]
-    if attempt([*_in_its_mounts(machine), "mountpoint", "--quiet", path]):
+    there = [*_enter_mount_namespace(machine), "mount"]
+    if attempt([*_enter_mount_namespace(machine), "mountpoint", "--quiet", path]):
         run([*there, "-o", f"remount,size={size}", path])
     else:
         run([*there, "-t", "tmpfs", "-o", f"size={size},uid={VOLUME_OWNER},gid={VOLUME_OWNER},mode=770", "tmpfs", path])
 
 
-def seen_from_here(machine: Machine, path: Path) -> Path:
+def host_path(machine: Machine, path: Path) -> Path:
     """Return the path through which the host reaches a path in a running node's mount namespace."""
     return Path(f"/proc/{containerd(machine).pid}/root") / path.relative_to("/")
 
 
-def _in_its_mounts(machine: Machine) -> list[str]:
+def _enter_mount_namespace(machine: Machine) -> list[str]:
     return ["nsenter", f"--mount=/proc/{containerd(machine).pid}/ns/mnt"]
 
 

@@ -129,10 +129,10 @@ def restore_api(machine: Machine) -> None:
     A kubelet that was not disconnected keeps its connections, because it would back off for up to a minute.
     """
     if _remove_elements({"cut_api": machine.api_address, "cut_kubelets": machine.address}):
-        _end_connections(machine)
+        _reset_connections(machine)
 
 
-def lose(machines: Iterable[Machine]) -> None:
+def disconnect(machines: Iterable[Machine]) -> None:
     """Drop every packet from and to these Kubernetes nodes and their pods."""
     lost = ", ".join(f"{machine.pod_range}, {machine.address}, {machine.api_address}" for machine in machines)
     _nft(f"add element inet {_TABLE} lost {{ {lost} }}")
@@ -149,10 +149,10 @@ def unplug_pods(machine: Machine) -> None:
     attempt(["ip", "-netns", NETNS, "-force", "-batch", "-"], stdin="".join(commands))  # Some vanish meanwhile.
 
 
-def regain(machine: Machine) -> None:
+def reconnect(machine: Machine) -> None:
     for element in (machine.pod_range, machine.address, machine.api_address):
         _remove_elements({"lost": element})
-    _end_connections(machine)
+    _reset_connections(machine)
 
 
 def _remove_elements(elements: dict[str, str]) -> list[str]:
@@ -166,7 +166,7 @@ def _remove_elements(elements: dict[str, str]) -> list[str]:
     return held
 
 
-def _end_connections(machine: Machine) -> None:
+def _reset_connections(machine: Machine) -> None:
     for place in (f"{machine.api_address}:{API_PORT}", f"{machine.address}:{KUBELET_PORT}"):
         for side in ("src", "dst"):
             attempt(inside("ss", "-K", side, place))

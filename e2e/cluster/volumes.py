@@ -82,7 +82,7 @@ def offer_small(api: Api, size: str) -> list[str]:
         for number in range(1, SMALL_VOLUMES_PER_MACHINE + 1):
             name, path = f"{one.name}-small-{number:02d}", one.directory / "small" / f"{number:02d}"
             if name not in claimed:
-                machine.mount_memory(one, path, size)
+                machine.mount_tmpfs(one, path, size)
                 api.ensure(_VOLUMES, objects.persistent_volume(name, one, path, SMALL_STORAGE_CLASS))
                 offered.append(name)
     return offered
@@ -103,7 +103,7 @@ def resize(api: Api, namespace: str, claim: str, size: str) -> None:
     """Resize a bound small volume, for example to `32m`."""
     volume = _volume_of(api, namespace, claim)
     _require_small(volume, claim)
-    machine.mount_memory(_machine_of(volume), Path(volume["spec"]["local"]["path"]), size)
+    machine.mount_tmpfs(_machine_of(volume), Path(volume["spec"]["local"]["path"]), size)
 
 
 def fill(api: Api, namespace: str, claim: str) -> None:
@@ -172,7 +172,7 @@ def _is_reachable(volume: Object) -> bool:
 def _directory(volume: Object) -> Path:
     path = Path(volume["spec"]["local"]["path"])
     if _is_mounted_by_its_machine(volume):
-        return machine.seen_from_here(_machine_of(volume), path)
+        return machine.host_path(_machine_of(volume), path)
     return path
 
 

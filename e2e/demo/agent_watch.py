@@ -19,7 +19,7 @@ from ccf_operator.ccf.states import VotingState
 from ccf_operator.member.findings import Result
 from e2e.demo.screen import Screen
 from e2e.demo.status_diff import Tone
-from e2e.demo.status_watch import NeedsPerson
+from e2e.demo.status_watch import NeedsAdministrator
 from e2e.harness.kubectl import KubectlFailed
 
 REFUSED_FOR = 30.0
@@ -47,7 +47,7 @@ class AgentWatch:
         self._has_shown_evidence = False
 
     def poll(self) -> None:
-        """Print the new entries of all agents in the order of their times. Raises NeedsPerson."""
+        """Print the new entries of all agents in the order of their times. Raises NeedsAdministrator."""
         try:
             logs = self._read()
         except (KubectlFailed, subprocess.TimeoutExpired):
@@ -59,7 +59,9 @@ class AgentWatch:
                 self._screen.say(member, text, tone)
         for member, since in self._refusing_since.items():
             if time.monotonic() - since >= self._refused_for:
-                raise NeedsPerson(f"The agent of {member} refuses the service. See docs/runbooks/agent-refused.md.", "")
+                raise NeedsAdministrator(
+                    f"The agent of {member} refuses the service. See docs/runbooks/agent-refused.md.", ""
+                )
 
     def describe_signed(self, member: str) -> str:
         """Return a sentence that lists everything that a member's agent signed."""

@@ -10,7 +10,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action, GovernanceClient, Member, Proposal
 from ccf_operator.ccf.states import VotingState
 from e2e.demo.screen import Screen
-from e2e.harness.consortium import Consortium, NodeInterface, patiently
+from e2e.harness.consortium import Consortium, NodeInterface, retry
 
 T = TypeVar("T")
 
@@ -58,7 +58,7 @@ class ConsortiumActions:
 
     def _do(self, what: str, act: Callable[[], T]) -> T:
         with self._screen.waiting(what):
-            return patiently(what, act, within=RETRY_TIMEOUT)
+            return retry(what, act, within=RETRY_TIMEOUT)
 
 
 async def _activate(member: Member, client: GovernanceClient) -> None:

@@ -12,7 +12,7 @@ from e2e.demo.agent_pods import pod_name
 from e2e.harness.client import Written
 from e2e.harness.consortium import CLIENT_PORT
 from e2e.harness.environment import ROOT
-from e2e.harness.faults import CLUSTER, OwnCluster
+from e2e.harness.faults import CLUSTER, LocalCluster
 from e2e.harness.kubectl import Kubectl
 from e2e.harness.network import Network
 
@@ -50,7 +50,7 @@ def experiments(network: Network, entry: Written, certificate: Path, keys: Path)
     """Return the commands that read an entry and an audit log, stop another node, and list the members' keys."""
     interface, kubectl = network.interface(), network.kubectl
     hints = []
-    if isinstance(network.setting.faults, OwnCluster):
+    if isinstance(network.setting.faults, LocalCluster):
         address = kubectl.get("pod", interface.pod)["status"]["podIP"]
         kill = f"{_relative(CLUSTER)} process kill {interface.pod} --namespace {kubectl.namespace}"
     else:

@@ -21,8 +21,8 @@ from e2e.demo.status_diff import Tone
 from e2e.demo.status_watch import Follower, Stuck
 from e2e.demo.timeline import CREATION, RECOVERY, Who
 from e2e.harness.client import Written
-from e2e.harness.consortium import NodeInterface, patiently
-from e2e.harness.faults import OwnCluster
+from e2e.harness.consortium import NodeInterface, retry
+from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
 
@@ -43,11 +43,11 @@ class Scenario:
         self._milestones: dict[str, datetime] = {}
 
     def run(self) -> None:
-        """Run every step in an existing, empty namespace. Raises NeedsPerson, Stuck, Lost or the error of a step."""
+        """Run every step in an empty namespace. Raises NeedsAdministrator, Stuck, Lost or the error of a step."""
         self._open_network()
         self._start_agents()
         self._write_entries()
-        if isinstance(self._network.setting.faults, OwnCluster):
+        if isinstance(self._network.setting.faults, LocalCluster):
             self._cut_power()
         else:
             self._stop_one_node()
@@ -77,7 +77,7 @@ class Scenario:
     def _start_agents(self) -> None:
         self._screen.chapter("Start an agent for each member")
         interface = self._network.interface()
-        join_policy = self._patiently(
+        join_policy = self._retry(
             "Reading the join policy", lambda: interface.ask(lambda client: client.get("/gov/service/join-policy"))
         )
         manifests.create(self._network.kubectl, self._agents.objects(interface.service_certificate, join_policy))
@@ -177,13 +177,13 @@ class Scenario:
             "client", f"The new service certificate is {_fingerprint(after)} (previously {_fingerprint(before)})."
         )
         interface, kept = network.interface(), client.committed[-1]
-        state = self._patiently("Checking the last transaction", lambda: client.status(interface, kept.tx_id))
+        state = self._retry("Checking the last transaction", lambda: client.status(interface, kept.tx_id))
         self._expect(
             state == TransactionStatus.COMMITTED, f"Transaction {kept.tx_id} from before the failure is {state}."
         )
-        value = self._patiently("Reading its entry", lambda: client.read(interface, kept.key))
+        value = self._retry("Reading its entry", lambda: client.read(interface, kept.key))
         self._expect(value == kept.value, f"Its key {kept.key} has the value {value}.")
-        missing = self._patiently("Reading all entries", lambda: _describe(client.missing(interface)))
+        missing = self._retry("Reading all entries", lambda: _describe(client.missing(interface)))
         everything = f"All {len(client.committed)} entries are committed and have their original values."
         self._expect(not missing, everything if not missing else f"These entries are missing: {missing}.")
         self._mark("readBack")
@@ -228,16 +228,16 @@ class Scenario:
         self._screen.say("fault", f"Stopped the CCF process of node {pod}.", Tone.BAD)
 
     def _write(self, interface: NodeInterface, number: int) -> Written:
-        entries = self._patiently(
+        entries = self._retry(
             "Waiting for the entries to be committed", lambda: self._network.client.write(interface, number)
         )
         for entry in entries:
             self._screen.say("client", f"Wrote {entry.key} = {entry.value}. Transaction {entry.tx_id} is committed.")
         return entries[-1]
 
-    def _patiently(self, what: str, act: Callable[[], T]) -> T:
+    def _retry(self, what: str, act: Callable[[], T]) -> T:
         with self._screen.waiting(what):
-            return patiently(what, act, within=NOTICE_WITHIN)
+            return retry(what, act, within=NOTICE_WITHIN)
 
     def _expect(self, fulfilled: bool, text: str) -> None:
         self._screen.say("client", text, Tone.GOOD if fulfilled else Tone.BAD)

@@ -23,7 +23,7 @@ from e2e.demo.next_steps import Hint
 from e2e.demo.scenario import Lost, Scenario
 from e2e.demo.screen import Screen
 from e2e.demo.status_diff import Tone, next_step_lines
-from e2e.demo.status_watch import NeedsPerson, Stuck
+from e2e.demo.status_watch import NeedsAdministrator, Stuck
 from e2e.harness.environment import OPERATOR_NAMESPACE, RELEASE, ROOT, NotReady, Say, existing_setting, prepare
 from e2e.harness.faults import CLUSTER
 from e2e.harness.kubectl import Kubectl, KubectlFailed
@@ -59,7 +59,7 @@ def main(arguments: Sequence[str]) -> int:
     except NotConfirmed as refusal:
         screen.say("demo", str(refusal), Tone.BAD)
         return 1
-    except NeedsPerson as need:
+    except NeedsAdministrator as need:
         demo.stop(f"The demo stopped. {need}", need.next_step)
         return 1
     except EXPECTED_ERRORS as problem:

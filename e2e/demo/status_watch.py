@@ -18,7 +18,7 @@ BLOCKED_FOR = 5.0
 """Seconds that a network can be `Blocked` before the demo stops."""
 
 
-class NeedsPerson(Exception):
+class NeedsAdministrator(Exception):
     """The network needs an administrator. The message gives the reason, and `next_step` says what to do."""
 
     def __init__(self, why: str, next_step: str) -> None:
@@ -59,7 +59,7 @@ class Follower:
         within: float,
         meanwhile: Callable[[], object] = lambda: None,
     ) -> NetworkStatus:
-        """Return the status as soon as `done(status)` is true. Raises NeedsPerson or Stuck.
+        """Return the status as soon as `done(status)` is true. Raises NeedsAdministrator or Stuck.
 
         `meanwhile` runs after each read and before its changes are printed, so it can print what caused them.
         """
@@ -92,7 +92,9 @@ class Follower:
         else:
             self._blocked_since = self._blocked_since or now
             if now - self._blocked_since > self._blocked_for:
-                raise NeedsPerson(f"The network is blocked ({status.reason}). {status.message}", status.next_step)
+                raise NeedsAdministrator(
+                    f"The network is blocked ({status.reason}). {status.message}", status.next_step
+                )
         if now > deadline:
             last = f"The phase is {status.phase.value} ({status.reason}). {status.message}"
             raise Stuck(f"{what} timed out after {within:g} s. {last}")

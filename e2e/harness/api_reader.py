@@ -15,12 +15,12 @@ from typing import Any
 
 import httpx
 
-CORE, APPS, OURS = "api/v1", "apis/apps/v1", "apis/ccf.dev/v1alpha1"
-PLACES = {
-    "ccfbackups": OURS,
-    "ccfbackupschedules": OURS,
-    "ccfnetworks": OURS,
-    "ccfrecoverydecisions": OURS,
+CORE, APPS, CCF = "api/v1", "apis/apps/v1", "apis/ccf.dev/v1alpha1"
+API_PREFIXES = {
+    "ccfbackups": CCF,
+    "ccfbackupschedules": CCF,
+    "ccfnetworks": CCF,
+    "ccfrecoverydecisions": CCF,
     "configmaps": CORE,
     "deployments": APPS,
     "endpointslices": "apis/discovery.k8s.io/v1",
@@ -36,15 +36,15 @@ PLACES = {
     "services": CORE,
     "volumesnapshots": "apis/snapshot.storage.k8s.io/v1",
 }
-OF_NO_NAMESPACE = {"namespaces", "nodes", "persistentvolumes"}
+CLUSTER_SCOPED = {"namespaces", "nodes", "persistentvolumes"}
 SHORT = {"pvc": "persistentvolumeclaims", "pv": "persistentvolumes"}
 
 
 def path(kind: str, namespace: str, name: str = "") -> str:
     """Return the API path of a collection or an object. `kind` is spelled as for kubectl: `pod` or `pods`."""
-    plural = SHORT.get(kind, kind if kind in PLACES else f"{kind}s")
-    within = "" if plural in OF_NO_NAMESPACE else f"/namespaces/{namespace}"
-    return f"/{PLACES[plural]}{within}/{plural}" + (f"/{name}" if name else "")
+    plural = SHORT.get(kind, kind if kind in API_PREFIXES else f"{kind}s")
+    within = "" if plural in CLUSTER_SCOPED else f"/namespaces/{namespace}"
+    return f"/{API_PREFIXES[plural]}{within}/{plural}" + (f"/{name}" if name else "")
 
 
 @cache
@@ -56,14 +56,14 @@ def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()
     command += ["proxy", f"--unix-socket={socket}"]
     # The shell stops the proxy when its standard input closes, which happens even if this process is killed. The shell
     # must survive Ctrl-C to do that, because a background command ignores that signal.
-    with_us = ["sh", "-c", 'trap "" INT QUIT; "$@" & read -r _; kill $!', "sh", *command]
-    proxy = subprocess.Popen(with_us, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    supervised = ["sh", "-c", 'trap "" INT QUIT; "$@" & read -r _; kill $!', "sh", *command]
+    proxy = subprocess.Popen(supervised, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
-    def end() -> None:
+    def stop() -> None:
         proxy.communicate()
         directory.cleanup()
 
-    atexit.register(end)
+    atexit.register(stop)
     assert proxy.stdout is not None
     proxy.stdout.readline()  # The proxy prints a line when it is listening.
     return httpx.Client(transport=httpx.HTTPTransport(uds=str(socket)), base_url="http://localhost", timeout=60)

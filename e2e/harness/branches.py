@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from e2e.harness.client import Written
-from e2e.harness.consortium import NodeInterface, patiently
+from e2e.harness.consortium import NodeInterface, retry
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
 
@@ -30,7 +30,7 @@ def kill_with_two_branches(bank: Network) -> Branches:
     _append_what_cannot_commit(bank, old_interface)
     interface, node = bank.interface(others[0]), str(bank.record(isolated)["nodeId"])
     eventually("the others have a primary", lambda: _primary_id(interface) not in (None, node), within=60)
-    committed = patiently("the others commit", lambda: bank.client.write(interface, 3))
+    committed = retry("the others commit", lambda: bank.client.write(interface, 3))
     bank.kill(*others, isolated)
     bank.setting.faults.heal()
     return Branches(volume, committed)

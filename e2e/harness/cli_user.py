@@ -56,7 +56,7 @@ class CliUser:
         keys = ("--cert", self.file(name, "cert"), "--key", self.file(name, "privk"))
         return (*keys, "--yes", "--kubeconfig", str(self.member_kubeconfig))
 
-    def elsewhere(self, name: str, command: str, *words: str) -> None:
+    def member_with_external_signer(self, name: str, command: str, *words: str) -> None:
         """Run a command as a member whose key only openssl reads, as if it were in an HSM."""
         file = self.keys / f"{name}-{command}"
         for old in self.keys.glob(f"{name}-{command}*"):

@@ -22,9 +22,9 @@ T = TypeVar("T")
 
 TX_ID_HEADER = "x-ms-ccf-transaction-id"
 
-KEYS, AT_ONCE = 100, 16
+KEYS, MAX_CONCURRENT_WRITES = 100, 16
 """For long ledgers: the number of keys that are overwritten repeatedly, and the limit for concurrent writes."""
-BYTES_AT_ONCE = 320_000
+MAX_BYTES_IN_FLIGHT = 320_000
 """Lowers the concurrency for large entries.
 
 A primary on a busy host can execute all pending writes before it reads its backups' responses. It then considers the
@@ -90,13 +90,13 @@ class Journal:
 
 
 @asynccontextmanager
-async def connect(interface: NodeInterface, address: str, patience: float = 10) -> AsyncIterator[Journal]:
+async def connect(interface: NodeInterface, address: str, request_timeout: float = 10) -> AsyncIterator[Journal]:
     """Connect to a node's interface at `address`, and trust only the interface's service certificate.
 
     `request_timeout` is in seconds.
     """
     context = ssl.create_default_context(cadata=interface.service_certificate)
-    async with httpx.AsyncClient(verify=context, trust_env=False, timeout=patience) as http:
+    async with httpx.AsyncClient(verify=context, trust_env=False, timeout=request_timeout) as http:
         yield Journal(http, f"https://{address}", interface.server_name)
 
 
@@ -114,7 +114,7 @@ class Client:
         async def all_committed(journal: Journal) -> bool:
             return all([await journal.status(entry.tx_id) == TransactionStatus.COMMITTED for entry in entries])
 
-        eventually(f"{entries[-1].tx_id} is committed", lambda: _converse(interface, all_committed), within=30)
+        eventually(f"{entries[-1].tx_id} is committed", lambda: _with_journal(interface, all_committed), within=30)
         self.committed += entries
         return entries
 
@@ -128,23 +128,23 @@ class Client:
                 entries.append(await journal.write(f"entry-{self.count}", f"value-{self.count}"))
             return entries
 
-        return _converse(interface, write)
+        return _with_journal(interface, write)
 
     def status(self, interface: NodeInterface, tx_id: str) -> str:
         """Return the status of a transaction: Unknown, Pending, Committed or Invalid."""
-        return _converse(interface, lambda journal: journal.status(tx_id))
+        return _with_journal(interface, lambda journal: journal.status(tx_id))
 
     def wait_for_receipt(self, interface: NodeInterface, tx_id: str) -> None:
         """Wait until the node serves a receipt for the transaction."""
         eventually(
             f"{interface.pod} proves {tx_id}",
-            lambda: _converse(interface, lambda journal: journal.has_receipt(tx_id)),
+            lambda: _with_journal(interface, lambda journal: journal.has_receipt(tx_id)),
             within=30,
         )
 
     def read(self, interface: NodeInterface, key: str) -> str | None:
         """The value of a journal entry, None if there is none."""
-        return _converse(interface, lambda journal: journal.read(key))
+        return _with_journal(interface, lambda journal: journal.read(key))
 
     def missing(self, interface: NodeInterface) -> list[Written]:
         """Return the recorded entries that are no longer committed or no longer have their value."""
@@ -153,7 +153,7 @@ class Client:
 
 def status_code(interface: NodeInterface, method: str, path: str) -> int:
     """Return the HTTP status of an unauthenticated request without a body."""
-    return _converse(interface, lambda journal: journal.ask(method, path)).status_code
+    return _with_journal(interface, lambda journal: journal.ask(method, path)).status_code
 
 
 def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
@@ -161,9 +161,9 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
 
     This does not wait for the commit. To wait, commit another entry afterwards. Raises aiohttp.ClientError.
     """
-    left, at_once = iter(range(entries)), max(1, min(AT_ONCE, BYTES_AT_ONCE // size))
+    left, concurrency = iter(range(entries)), max(1, min(MAX_CONCURRENT_WRITES, MAX_BYTES_IN_FLIGHT // size))
 
-    async def one_after_the_other(http: aiohttp.ClientSession) -> None:
+    async def write_sequentially(http: aiohttp.ClientSession) -> None:
         for number in left:
             entry = {"key": f"long-{number % KEYS}", "value": f"{number:x}".zfill(size)}
             async with http.post("/app/journal", json=entry, server_hostname=interface.server_name) as answer:
@@ -173,7 +173,7 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
         # With httpx, the client would use more CPU time than the primary.
         trusted = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=interface.service_certificate))
         async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
-            await asyncio.gather(*(one_after_the_other(http) for _ in range(at_once)))
+            await asyncio.gather(*(write_sequentially(http) for _ in range(concurrency)))
 
     with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
         asyncio.run(write(address))
@@ -193,7 +193,7 @@ def commit_latencies(interface: NodeInterface, is_over: Callable[[], bool]) -> l
             latencies.append(time.monotonic() - began)
         return latencies[:-1]
 
-    return _converse(interface, write)
+    return _with_journal(interface, write)
 
 
 def missing(interface: NodeInterface, entries: Sequence[Written]) -> list[Written]:
@@ -202,13 +202,13 @@ def missing(interface: NodeInterface, entries: Sequence[Written]) -> list[Writte
     async def read_back(journal: Journal) -> list[Written]:
         return [entry for entry in entries if not await journal.holds(entry)]
 
-    return _converse(interface, read_back)
+    return _with_journal(interface, read_back)
 
 
-def _converse(interface: NodeInterface, talk: Callable[[Journal], Awaitable[T]]) -> T:
-    async def conversation(address: str) -> T:
+def _with_journal(interface: NodeInterface, operation: Callable[[Journal], Awaitable[T]]) -> T:
+    async def connect_and_run(address: str) -> T:
         async with connect(interface, address) as journal:
-            return await talk(journal)
+            return await operation(journal)
 
     with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:
-        return asyncio.run(conversation(address))
+        return asyncio.run(connect_and_run(address))

@@ -30,14 +30,14 @@ T = TypeVar("T")
 X509_V_FLAG_NO_CHECK_TIME = 0x200000
 
 
-def by_the_clock(service_certificate: str) -> ssl.SSLContext:
+def strict_tls_context(service_certificate: str) -> ssl.SSLContext:
     """Return a TLS context that trusts the service certificate and checks validity periods."""
     return ssl.create_default_context(cadata=service_certificate)
 
 
-def by_the_key(service_certificate: str) -> ssl.SSLContext:
+def tls_context_ignoring_expiry(service_certificate: str) -> ssl.SSLContext:
     """Return a TLS context that trusts the service certificate and accepts expired certificates."""
-    context = by_the_clock(service_certificate)
+    context = strict_tls_context(service_certificate)
     context.verify_flags |= ssl.VerifyFlags(X509_V_FLAG_NO_CHECK_TIME)
     return context
 
@@ -51,26 +51,26 @@ class NodeInterface:
     pod: str
     server_name: str
     service_certificate: str
-    trust: Callable[[str], ssl.SSLContext] = field(default=by_the_clock)
+    trust: Callable[[str], ssl.SSLContext] = field(default=strict_tls_context)
 
-    def at_any_time(self) -> NodeInterface:
+    def ignoring_expiry(self) -> NodeInterface:
         """Return a copy that also accepts expired certificates."""
-        return replace(self, trust=by_the_key)
+        return replace(self, trust=tls_context_ignoring_expiry)
 
-    def ask(self, talk: Callable[[GovernanceClient], Awaitable[T]]) -> T:
+    def ask(self, operation: Callable[[GovernanceClient], Awaitable[T]]) -> T:
         """Connect a governance client to the node, and return the result of `operation`."""
 
-        async def conversation(address: str) -> T:
+        async def connect_and_run(address: str) -> T:
             transport = httpx.AsyncHTTPTransport(
                 verify=self.trust(self.service_certificate), limits=httpx.Limits(max_keepalive_connections=0)
             )
             async with GovernanceClient(
                 address, self.service_certificate, server_name=self.server_name, transport=transport
             ) as client:
-                return await talk(client)
+                return await operation(client)
 
         with self.connectivity.to(self.kubectl, self.pod, CLIENT_PORT) as address:
-            return asyncio.run(conversation(address))
+            return asyncio.run(connect_and_run(address))
 
 
 @dataclass(frozen=True)
@@ -97,15 +97,15 @@ class Consortium:
 
     def references(self, network: str) -> dict[str, Any]:
         """Return the spec fields for the members, the constitution and the recovery threshold."""
-        held = f"{network}-members"
+        config_map = f"{network}-members"
 
-        def kept(key: str) -> dict[str, Any]:
-            return {"configMapKeyRef": {"name": held, "key": key}}
+        def key_ref(key: str) -> dict[str, Any]:
+            return {"configMapKeyRef": {"name": config_map, "key": key}}
 
         def named(m: GeneratedMember, **rest: Any) -> dict[str, Any]:
-            return {"name": m.name, "certificate": kept(f"{m.name}_cert.pem"), **rest}
+            return {"name": m.name, "certificate": key_ref(f"{m.name}_cert.pem"), **rest}
 
-        members = [named(m, encryptionPublicKey=kept(f"{m.name}_enc_pubk.pem")) for m in self.members]
+        members = [named(m, encryptionPublicKey=key_ref(f"{m.name}_enc_pubk.pem")) for m in self.members]
         operator = [named(self.operator, data={"is_operator": True})] if self.operator is not None else []
         return {
             "members": [*members, *operator],
@@ -179,7 +179,7 @@ class Consortium:
         self.pass_actions(interface, [*actions, *(gov_api.remove_node(node) for node in remove)])
 
 
-def patiently(what: str, act: Callable[[], T], *, within: float = 30) -> T:
+def retry(what: str, act: Callable[[], T], *, within: float = 30) -> T:
     """Retry an action that CCF may refuse temporarily, as during an election or before a certificate commits.
 
     Raises NeverHappened with the last error after `within` seconds.

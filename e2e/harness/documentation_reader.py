@@ -24,7 +24,7 @@ def open_terminal(setting: Setting, directory: Path) -> Terminal:
     return terminal
 
 
-def lay_out(bank: Network, directory: Path) -> None:
+def write_user_files(bank: Network, directory: Path) -> None:
     """Write the keys of the network's only member, and the manifests that an administrator would keep in git."""
     [member] = bank.consortium.members
     (directory / "cert.pem").write_text(member.certificate_pem)

@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from e2e.harness.connectivity import Direct, Forwarded
-from e2e.harness.faults import CLUSTER, OtherCluster, OwnCluster
+from e2e.harness.faults import CLUSTER, ExistingCluster, LocalCluster
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Setting
 from e2e.harness.operator import Operator
@@ -46,14 +46,14 @@ class Environment:
 
     def uninstall(self) -> subprocess.CompletedProcess[str]:
         """Run `helm uninstall` for the operator without checking the exit code."""
-        self.setting.faults.disturb("an uninstalled chart")
+        self.setting.faults.require_alone("an uninstalled chart")
         command = [self.helm, "uninstall", RELEASE, "--namespace", OPERATOR_NAMESPACE, "--timeout", "60s"]
         environment = self.setting.kubectl.environment()
         return subprocess.run(command, capture_output=True, text=True, env=environment, check=False)
 
     def set_chart_value(self, name: str, value: object) -> None:
         """Upgrade the operator's release with one additional value. `install` reverts it."""
-        self.setting.faults.disturb("another revision of the chart")
+        self.setting.faults.require_alone("another revision of the chart")
         command = [self.helm, "upgrade", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE, "--reuse-values"]
         environment = self.setting.kubectl.environment()
         command += ["--force-conflicts", "--set-json", f"{name}={json.dumps(value)}", "--wait", "--timeout", "180s"]
@@ -103,7 +103,7 @@ def _own(say: Say) -> Environment:
     say("Building and loading the images.")
     operator = _image(OPERATOR_IMAGE, ROOT / "Dockerfile")
     simulator = os.environ.get("CCF_IMAGE") or simulator_image(os.environ.get("CCF_VERSION"))
-    setting = Setting(kubectl, Direct(), OwnCluster(), simulator, _command())
+    setting = Setting(kubectl, Direct(), LocalCluster(), simulator, _command())
     return Environment(setting, str(binaries / "helm"), operator)
 
 
@@ -125,7 +125,7 @@ def _existing() -> Environment:
 def existing_setting(kubectl: Kubectl, image: str) -> Setting:
     """Return the setting for a cluster that can be reached only through its API server."""
     domain = os.environ.get("CLUSTER_DOMAIN", "cluster.local")
-    return Setting(kubectl, Forwarded(), OtherCluster(), image, _command(), domain)
+    return Setting(kubectl, Forwarded(), ExistingCluster(), image, _command(), domain)
 
 
 def _pull_everywhere(setting: Setting) -> None:
@@ -173,7 +173,7 @@ def _image(name: str, dockerfile: Path, *arguments: str, context: Path = ROOT) -
 
 def install(environment: Environment, chart: Path = CHART) -> None:
     """Install or upgrade the operator from the chart. Raises NotReady."""
-    environment.setting.faults.disturb("another revision of the chart")
+    environment.setting.faults.require_alone("another revision of the chart")
     repository, _, tag = environment.operator_image.rpartition(":")
     command = [
         environment.helm,

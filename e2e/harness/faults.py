@@ -16,7 +16,7 @@ import pytest
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 
 CLUSTER = Path(__file__).parents[1] / "cluster" / "cluster"
-KEPT = "by-a-scenario"
+ETCD_BACKUP = "by-a-scenario"
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
 NO_NEW_PODS = "ccf.dev/e2e:NoSchedule"
 
@@ -25,12 +25,12 @@ class NotAlone(AssertionError):
     """A scenario that is not marked `alone` tried to change something that all scenarios share."""
 
 
-class Company:
+class SharedClusterGuard:
     """Prevents a scenario from disturbing other scenarios that run concurrently."""
 
     alone: bool = True
 
-    def disturb(self, what: str) -> None:
+    def require_alone(self, what: str) -> None:
         """Call this before changing anything that scenarios share. Raises NotAlone if others may be running."""
         if not self.alone:
             raise NotAlone(f"{what} would disturb the scenarios beside this one: mark it @pytest.mark.alone")
@@ -41,7 +41,7 @@ class Faults(Protocol):
 
     alone: bool
 
-    def disturb(self, what: str) -> None:
+    def require_alone(self, what: str) -> None:
         """Call this before changing anything that scenarios share. Raises NotAlone if others may be running."""
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
@@ -56,7 +56,7 @@ class Faults(Protocol):
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
         """Drop all packets between `pods` and `others`."""
 
-    def join_up(self) -> None:
+    def heal_partitions(self) -> None:
         """Remove all partitions."""
 
     def cut_api(self, machine: str = "all") -> None:
@@ -80,10 +80,10 @@ class Faults(Protocol):
     def restart_kubelet(self, machine: str) -> None:
         """Restart a kubelet, which then repeats the admission of every pod. Containers keep running meanwhile."""
 
-    def save_objects(self) -> None:
+    def back_up_etcd(self) -> None:
         """Back up etcd."""
 
-    def restore_objects(self) -> None:
+    def restore_etcd(self) -> None:
         """Restore the latest etcd backup, which discards all later changes."""
 
     def small_volumes(self, size: str) -> str:
@@ -101,10 +101,10 @@ class Faults(Protocol):
     def fill(self, kubectl: Kubectl, claim: str) -> None:
         """Use up all free space on a small volume."""
 
-    def drain(self, kubectl: Kubectl, claim: str) -> None:
+    def free_space(self, kubectl: Kubectl, claim: str) -> None:
         """Release the space that `fill` used."""
 
-    def another_name(self, image: str) -> str:
+    def alias_image(self, image: str) -> str:
         """Tag an image with a second name, and return that name."""
 
     def volume_path(self, kubectl: Kubectl, claim: str) -> Path:
@@ -130,12 +130,12 @@ class Faults(Protocol):
 
 
 @dataclass
-class OwnCluster(Company):
+class LocalCluster(SharedClusterGuard):
     """The local test cluster, which supports every fault. It tracks active faults, so that `heal` undoes only those."""
 
     _frozen: dict[str, tuple[Kubectl, str]] = field(default_factory=dict)
     """The namespace's kubectl and the frozen container, by pod name."""
-    _parted: set[str] = field(default_factory=set)
+    _partitioned: set[str] = field(default_factory=set)
     """The namespaces that have a partition."""
     _cut: bool = False
     _off: set[str] = field(default_factory=set)
@@ -153,16 +153,16 @@ class OwnCluster(Company):
         _cluster("process", "kill", pod, "--namespace", kubectl.namespace, "--container", container, "--signal", "CONT")
 
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
-        self._parted.add(kubectl.namespace)
+        self._partitioned.add(kubectl.namespace)
         _cluster("partition", ",".join(pods), "--from", ",".join(others), "--namespace", kubectl.namespace)
 
-    def join_up(self) -> None:
-        for namespace in sorted(self._parted):
+    def heal_partitions(self) -> None:
+        for namespace in sorted(self._partitioned):
             _cluster("heal", "--namespace", namespace)
-            self._parted.discard(namespace)
+            self._partitioned.discard(namespace)
 
     def cut_api(self, machine: str = "all") -> None:
-        self.disturb("a kubelet that is cut off")
+        self.require_alone("a kubelet that is cut off")
         self._cut = True
         _cluster("api", "cut", machine)
 
@@ -171,7 +171,7 @@ class OwnCluster(Company):
         self._cut = self._cut and machine != "all"
 
     def power_off(self, *machines: str) -> None:
-        self.disturb("a machine that is off")
+        self.require_alone("a machine that is off")
         self._off.update(machines)
         _cluster("machine", "kill", ",".join(machines))
 
@@ -182,13 +182,13 @@ class OwnCluster(Company):
             self._out_of_service.pop(machine).run("taint", "node", machine, f"{OUT_OF_SERVICE}-")
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
-        self.disturb("a machine out of service")
+        self.require_alone("a machine out of service")
         kubectl.run("taint", "node", machine, OUT_OF_SERVICE)
         self._out_of_service[machine] = kubectl
 
     @contextmanager
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> Iterator[None]:
-        self.disturb("a machine that gets no new pods")
+        self.require_alone("a machine that gets no new pods")
         kubectl.run("taint", "node", *machines, NO_NEW_PODS, "--overwrite")
         try:
             yield
@@ -196,19 +196,19 @@ class OwnCluster(Company):
             kubectl.run("taint", "node", *machines, f"{NO_NEW_PODS}-")
 
     def restart_kubelet(self, machine: str) -> None:
-        self.disturb("a kubelet that begins anew")
+        self.require_alone("a kubelet that begins anew")
         _cluster("kubelet", "restart", machine)
 
-    def save_objects(self) -> None:
-        self.disturb("an API server that is away")
-        _cluster("etcd", "save", KEPT)
+    def back_up_etcd(self) -> None:
+        self.require_alone("an API server that is away")
+        _cluster("etcd", "save", ETCD_BACKUP)
 
-    def restore_objects(self) -> None:
-        self.disturb("an API server that forgets")
-        _cluster("etcd", "restore", KEPT)
+    def restore_etcd(self) -> None:
+        self.require_alone("an API server that forgets")
+        _cluster("etcd", "restore", ETCD_BACKUP)
 
     def small_volumes(self, size: str) -> str:
-        self.disturb("an offer of small volumes")  # This changes the size of all small volumes.
+        self.require_alone("an offer of small volumes")  # This changes the size of all small volumes.
         _cluster("volume", "small", "--size", size)
         return "small"
 
@@ -225,10 +225,10 @@ class OwnCluster(Company):
     def fill(self, kubectl: Kubectl, claim: str) -> None:
         _cluster("volume", "fill", claim, "--namespace", kubectl.namespace)
 
-    def drain(self, kubectl: Kubectl, claim: str) -> None:
+    def free_space(self, kubectl: Kubectl, claim: str) -> None:
         _cluster("volume", "drain", claim, "--namespace", kubectl.namespace)
 
-    def another_name(self, image: str) -> str:
+    def alias_image(self, image: str) -> str:
         return _cluster("image", "tag", image, "another-name:1").strip()
 
     def volume_path(self, kubectl: Kubectl, claim: str) -> Path:
@@ -249,7 +249,7 @@ class OwnCluster(Company):
     def heal(self) -> None:
         for machine in sorted(self._off):
             self.power_on(machine)
-        self.join_up()
+        self.heal_partitions()
         if self._cut:
             self.restore_api()
         for pod, (kubectl, _) in list(self._frozen.items()):
@@ -263,7 +263,7 @@ class OwnCluster(Company):
         _cluster("volume", "damage", claim, pattern, "--namespace", kubectl.namespace, *how)
 
 
-class OtherCluster(Company):
+class ExistingCluster(SharedClusterGuard):
     """An existing cluster, which supports only the faults that kubectl can inject."""
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
@@ -277,8 +277,8 @@ class OtherCluster(Company):
                 if "exit code 137" not in str(problem):  # The container can stop before the shell exits.
                     raise
 
-        with ThreadPoolExecutor(len(pods)) as at_once:
-            list(at_once.map(kill, pods))
+        with ThreadPoolExecutor(len(pods)) as pool:
+            list(pool.map(kill, pods))
 
     def freeze(self, kubectl: Kubectl, pod: str, container: str = "ccf") -> None:
         pytest.skip("processes cannot be stopped from outside on this cluster")
@@ -289,7 +289,7 @@ class OtherCluster(Company):
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
         pytest.skip("the network between pods cannot be cut on this cluster")
 
-    def join_up(self) -> None:
+    def heal_partitions(self) -> None:
         pass
 
     def cut_api(self, machine: str = "all") -> None:
@@ -313,10 +313,10 @@ class OtherCluster(Company):
     def restart_kubelet(self, machine: str) -> None:
         pytest.skip("kubelets cannot be restarted on this cluster")
 
-    def save_objects(self) -> None:
+    def back_up_etcd(self) -> None:
         pytest.skip("etcd cannot be put back on this cluster")
 
-    def restore_objects(self) -> None:
+    def restore_etcd(self) -> None:
         pytest.skip("etcd cannot be put back on this cluster")
 
     def small_volumes(self, size: str) -> str:
@@ -328,7 +328,7 @@ class OtherCluster(Company):
     def fill(self, kubectl: Kubectl, claim: str) -> None:
         pytest.skip("there are no small volumes on this cluster")
 
-    def drain(self, kubectl: Kubectl, claim: str) -> None:
+    def free_space(self, kubectl: Kubectl, claim: str) -> None:
         pytest.skip("there are no small volumes on this cluster")
 
     def ext4_volumes(self) -> str:
@@ -339,7 +339,7 @@ class OtherCluster(Company):
             pytest.skip("STORAGE_CLASS and SNAPSHOT_CLASS must name the classes of a CSI driver that makes snapshots")
         return os.environ["STORAGE_CLASS"], os.environ["SNAPSHOT_CLASS"]
 
-    def another_name(self, image: str) -> str:
+    def alias_image(self, image: str) -> str:
         pytest.skip("an image goes by two names on the project's own cluster only")
 
     def volume_path(self, kubectl: Kubectl, claim: str) -> Path:

@@ -20,7 +20,7 @@ def replace_files(ledger: Path, other: Path) -> None:
         shutil.chown(copied, owner.st_uid, owner.st_gid)
 
 
-def leave_on_volumes(network: Network, given: Mapping[str, Sequence[Path]], service_certificate: str) -> None:
+def import_onto_volumes(network: Network, given: Mapping[str, Sequence[Path]], service_certificate: str) -> None:
     """Delete a new network, and import the files of another service onto its volumes.
 
     `given` lists source directories for each volume. Each replaces the directory of that name in the first generation.

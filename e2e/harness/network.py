@@ -14,7 +14,7 @@ from ccf_operator.api.compatibility import with_surpassed_results
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
-from e2e.harness.consortium import Consortium, NodeInterface, patiently
+from e2e.harness.consortium import Consortium, NodeInterface, retry
 from e2e.harness.faults import Faults
 from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.tx_ids import tx_id
@@ -22,7 +22,17 @@ from e2e.harness.waiting import NeverHappened, eventually
 from e2e.harness.writer import Writer
 from required_actions import node_ids_to_remove, nodes_to_trust, required
 
-PRESENT = ("phase", "reason", "message", "nextStep", "conditions", "obstacles", "quorum", "attempt", "orphanedVolumes")
+CURRENT_STATE_FIELDS = (
+    "phase",
+    "reason",
+    "message",
+    "nextStep",
+    "conditions",
+    "obstacles",
+    "quorum",
+    "attempt",
+    "orphanedVolumes",
+)
 """The status fields that describe the current state. The other fields hold history."""
 
 
@@ -38,7 +48,7 @@ class Setting:
     cluster_domain: str = "cluster.local"
 
 
-def bent(setting: Setting, script: str) -> list[str]:
+def command_with_prelude(setting: Setting, script: str) -> list[str]:
     """Return a node command that runs a shell script before CCF."""
     command = [*setting.command] or ["/opt/ccf/bin/js_generic"]  # the API's default
     return ["/bin/sh", "-c", f'{script}; exec "$@"', *command[:1], *command]
@@ -51,12 +61,12 @@ def reports_full_disk(text: str) -> bool:
     )
 
 
-def _reported(status: dict[str, Any]) -> NeverHappened:
+def _status_error(status: dict[str, Any]) -> NeverHappened:
     """Return an error that summarises the status. `eventually` retries, and reports the last error on timeout."""
     return NeverHappened(f"{status.get('phase')}, {status.get('reason')}: {status.get('message')}")
 
 
-WHOLE = frozenset({"Recovered", "Surpassed"})
+INTACT_RESULTS = frozenset({"Recovered", "Surpassed"})
 """The results of candidates with intact ledgers. Among equal ledgers, only the first needs to recover."""
 
 
@@ -102,7 +112,7 @@ class Network:
     def status(self) -> dict[str, Any]:
         return with_surpassed_results(self.object().get("status") or {})
 
-    def put_back_status(self, status: dict[str, Any]) -> None:
+    def replace_status(self, status: dict[str, Any]) -> None:
         """Replace the status, for example with an earlier one."""
         found = self.object()
         found["metadata"].pop("resourceVersion")
@@ -125,7 +135,7 @@ class Network:
         def checked() -> dict[str, Any]:
             status = with_surpassed_results(poll().get("status") or {})
             if not check(status):
-                raise _reported(status)
+                raise _status_error(status)
             return status
 
         return eventually(what, checked, within=within)
@@ -182,7 +192,7 @@ class Network:
         for volume in self.volumes() - {left}:
             self.setting.faults.wipe(self.kubectl, volume)
 
-    def approve_if_asked(self) -> None:
+    def approve_if_required(self) -> None:
         """Wait until the recovery chooses a winner or requires approval. Approve it in the second case."""
         status = self.wait_for(
             "a recovery has come to a choice",
@@ -196,7 +206,7 @@ class Network:
     def _approve_by_token(self) -> bool:
         return bool(self.decide("Approve", self.status()["attempt"]["token"])["status"]["state"] == "Applied")
 
-    def approve_as_told(self) -> dict[str, Any]:
+    def run_approval_command(self) -> dict[str, Any]:
         """Run the approval command from the status, and return the attempt as it was shown for approval."""
         attempts: list[dict[str, Any]] = []
 
@@ -204,8 +214,8 @@ class Network:
             status = self.status()
             attempts.append(status["attempt"])
             assert required(status, "decision") == "Approve", status.get("requiredAction")
-            made = self.kubectl.shell(required(status, "command"))
-            name = made.split()[0].partition("/")[2]
+            created = self.kubectl.shell(required(status, "command"))
+            name = created.split()[0].partition("/")[2]
             return self._applied(name)
 
         eventually("the approval is applied", approved, within=30)
@@ -216,10 +226,10 @@ class Network:
         spec = {"network": self.name, "token": token, "action": action, **({"volume": volume} if volume else {})}
         metadata = {"generateName": f"{self.name}-{action.lower()}-"}
         kind = {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFRecoveryDecision"}
-        made = self.kubectl.run(
+        created = self.kubectl.run(
             "create", "-f", "-", "-o", "name", stdin=json.dumps(kind | {"metadata": metadata, "spec": spec})
         )
-        return self._answered(made.strip().partition("/")[2])
+        return self._answered(created.strip().partition("/")[2])
 
     def adopt(self, within: float = 120) -> None:
         """Wait until the operator has scanned the orphaned volumes, and adopt them."""
@@ -232,10 +242,10 @@ class Network:
         found = [c for c in self.status().get("conditions") or [] if c["type"] == kind]
         return dict(found[0]) if found else {}
 
-    def words(self) -> str:
+    def status_text(self) -> str:
         """Return the status of the network, its nodes and the current attempt as text, without the history."""
         status = self.status()
-        now = {key: status.get(key) for key in PRESENT}
+        now = {key: status.get(key) for key in CURRENT_STATE_FIELDS}
         notes = [{key: record.get(key) for key in ("name", "note", "ended")} for record in status.get("nodes") or []]
         return json.dumps({**now, "nodes": notes}, ensure_ascii=False)
 
@@ -247,7 +257,7 @@ class Network:
     def claims(self) -> list[Object]:
         return self.kubectl.list("pvc", f"ccf.dev/network={self.name}")
 
-    def living(self) -> set[str]:
+    def running_pod_uids(self) -> set[str]:
         """Return the UIDs of the pods that run a CCF process and are not being deleted."""
         pods = [pod for pod in self.pods() if not pod["metadata"].get("deletionTimestamp")]
         return {pod["metadata"]["uid"] for pod in pods if _runs(pod)}
@@ -295,13 +305,13 @@ class Network:
         """Create the network, open it as its members, install the journal, and wait until it serves on every node."""
         self.create()
         self.wait_for_phase("AwaitingOpen", within=within)
-        patiently("the members open it", lambda: self.consortium.open(self.interface()))
+        retry("the members open it", lambda: self.consortium.open(self.interface()))
         self.wait_for_phase("Running", within=60)
         self.wait_for("every node serves", lambda s: s["readyNodes"] == f"{self.nodes}/{self.nodes}", within=60)
-        patiently("the journal is installed", lambda: self.consortium.install_app(self.interface()))
+        retry("the journal is installed", lambda: self.consortium.install_app(self.interface()))
         return self
 
-    def busy(self) -> Network:
+    def open_with_writer(self) -> Network:
         """Open the network, and let a client write from now on until the scenario ends."""
         self.open()
         self.writer.start()
@@ -321,13 +331,13 @@ class Network:
         self.stop()
         assert self.missing() == []
 
-    def check_only_the_told_is_missing(self, before: list[Written], recovered: str) -> list[Written]:
+    def assert_only_approved_loss(self, before: list[Written], recovered: str) -> list[Written]:
         """Assert that the only lost entries are those in `before` after the recovered TxID, and return them."""
-        told = [entry for entry in before if tx_id(entry.tx_id) > tx_id(recovered)]
+        approved_loss = [entry for entry in before if tx_id(entry.tx_id) > tx_id(recovered)]
         self.writer.wait_for_more()
         self.stop()
-        assert self.missing() == told
-        return told
+        assert self.missing() == approved_loss
+        return approved_loss
 
     def missing(self) -> list[Written]:
         """Return the committed entries that cannot be read. This retries briefly, because a backup can lag."""
@@ -363,14 +373,14 @@ class Network:
 
     def write(self, number: int = 3) -> None:
         """Write entries and wait until they are committed."""
-        patiently("the client's entries are committed", lambda: self.client.write(self.interface(), number))
+        retry("the client's entries are committed", lambda: self.client.write(self.interface(), number))
 
     def accept_recovery(self) -> dict[str, Any]:
         """Accept the recovered service and submit the shares as the members. Return the winner."""
         winner: dict[str, Any] = self.wait_for_phase("AwaitingMembers")["attempt"]["winner"]
         interface = self.interface(winner["node"], winner["serviceCertificate"])
-        patiently("the members accept", lambda: self.consortium.accept_recovery(interface))
-        patiently("the members submit shares", lambda: self.consortium.submit_shares(interface))
+        retry("the members accept", lambda: self.consortium.accept_recovery(interface))
+        retry("the members submit shares", lambda: self.consortium.submit_shares(interface))
         return winner
 
     def let_members_recover(self, recoveries: int = 1, within: float = 120) -> dict[str, Any]:
@@ -386,12 +396,12 @@ class Network:
             status = self.status()
             if check(status):
                 return status
-            self._do_as_asked(status)
-            raise _reported(status)
+            self._perform_required_action(status)
+            raise _status_error(status)
 
         return eventually(what, act, within=within, every=0.5)
 
-    def _do_as_asked(self, status: dict[str, Any]) -> None:
+    def _perform_required_action(self, status: dict[str, Any]) -> None:
         trust, remove = [record["nodeId"] for record in nodes_to_trust(status)], node_ids_to_remove(status)
         if status.get("reason") == "AcceptService":
             self.consortium.accept_recovery(self._recovering_primary(status))

@@ -22,7 +22,7 @@ class Operator:
 
     def kill(self) -> None:
         """Kill every operator process with SIGKILL. Also delete the pods, so that new ones start immediately."""
-        self.faults.disturb("an operator that is killed")
+        self.faults.require_alone("an operator that is killed")
         pods = self._pods()
         for pod in pods:
             with suppress(RuntimeError, KubectlFailed):  # The process has exited or has not started yet.
@@ -31,16 +31,16 @@ class Operator:
 
     def scale(self, replicas: int) -> None:
         """Set the number of replicas, and wait until they are ready."""
-        self.ask_for(replicas)
+        self.request_replicas(replicas)
         eventually(f"{replicas} operators run", lambda: self._counts() == (replicas, replicas), within=90)
 
-    def ask_for(self, replicas: int) -> None:
+    def request_replicas(self, replicas: int) -> None:
         """Set the number of replicas without waiting."""
-        self.faults.disturb("another number of operators")
+        self.faults.require_alone("another number of operators")
         self.kubectl.run("scale", f"deployment/{DEPLOYMENT}", f"--replicas={replicas}")
 
     @contextmanager
-    def away(self) -> Iterator[None]:
+    def stopped(self) -> Iterator[None]:
         """Stop the operator during the block, so that it sees the changes only afterwards."""
         self.scale(0)
         yield
@@ -48,7 +48,7 @@ class Operator:
 
     def cut_off_from(self, kubectl: Kubectl, pods: Sequence[str]) -> None:
         """Drop all packets between the operator and these pods. The operator can still reach the API server."""
-        self.faults.disturb("an operator that is cut off")
+        self.faults.require_alone("an operator that is cut off")
         ours = [f"{self.kubectl.namespace}/{pod}" for pod in sorted(self._pods())]
         self.faults.partition(kubectl, ours, pods)
 
@@ -56,7 +56,7 @@ class Operator:
         """Return the name of the pod that holds the Lease."""
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])
 
-    def lead_from(self, machine: str) -> str:
+    def move_leader_to(self, machine: str) -> str:
         """Place the leader on this Kubernetes node and the standby on another. Return the leader's pod."""
         leader = eventually("one of the pods leads", self._leading_pod, within=30)
         [standby] = self._pods() - {leader}
@@ -73,12 +73,12 @@ class Operator:
     @contextmanager
     def frozen(self, pod: str) -> Iterator[None]:
         """Suspend one operator process during the block."""
-        self.faults.disturb("an operator that stands still")
+        self.faults.require_alone("an operator that stands still")
         self.faults.freeze(self.kubectl, pod, container="operator")
         yield
         self.faults.thaw(self.kubectl, pod)
 
-    def undisturbed(self) -> int:
+    def count_ready_without_restarts(self) -> int:
         """How many operators are ready and have never been restarted."""
         pods = self.kubectl.list("pods", "app.kubernetes.io/name=ccf-operator")
         containers = [c for pod in pods for c in pod["status"].get("containerStatuses", [])]

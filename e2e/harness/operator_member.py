@@ -22,7 +22,7 @@ def governed(network: NewNetwork, environment: Environment) -> NewNetwork:
     def make(nodes: int = 3) -> Network:
         bank = network(nodes=nodes, spec={"pods": {"hostSpread": "Preferred"}})
         add_operator_member(bank, environment)
-        bank.busy()
+        bank.open_with_writer()
         bank.kubectl.run(
             "wait", f"ccf/{bank.name}", "--for=condition=OperatorMemberUsable", "--timeout=60s", timeout=90
         )

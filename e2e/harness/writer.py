@@ -19,7 +19,7 @@ PAUSE = 0.2
 """Seconds between two entries, and before another node is tried."""
 DISCOVER_NODES_EVERY = 2.0
 """The minimum number of seconds before a failure makes the client refresh its list of nodes."""
-POLLED_AT_ONCE = 8
+POLL_BATCH_SIZE = 8
 TIMEOUT = 3.0
 
 
@@ -31,7 +31,7 @@ class Writer:
     prefix: str = "steady"
     committed: list[Written] = field(default_factory=list)
     """The entries that a node reported as `Committed`. The list is append-only."""
-    trouble: str = ""
+    last_error: str = ""
     """The most recent error."""
     _committed_at: list[float] = field(default_factory=list)
     _pending: list[Written] = field(default_factory=list)
@@ -55,7 +55,7 @@ class Writer:
         """Wait until `number` more entries are committed."""
         before = len(self.committed)
         eventually(
-            f"{number} more entries are committed (last trouble: {self.trouble})",
+            f"{number} more entries are committed (last trouble: {self.last_error})",
             lambda: len(self.committed) >= before + number,
             within=within,
         )
@@ -84,7 +84,7 @@ class Writer:
                 try:
                     await self._use(interface, numbers)
                 except Exception as problem:
-                    self.trouble = f"{interface.pod}: {problem!r}"
+                    self.last_error = f"{interface.pod}: {problem!r}"
                 failed_at[interface.pod] = time.monotonic()
                 # Refresh the list of nodes to avoid pods that are gone, as a Service would.
                 if time.monotonic() >= discovered_at + DISCOVER_NODES_EVERY:
@@ -96,7 +96,7 @@ class Writer:
         try:
             return self.interfaces()
         except Exception as problem:
-            self.trouble = repr(problem)
+            self.last_error = repr(problem)
             return ()
 
     async def _use(self, interface: NodeInterface, numbers: Iterator[int]) -> None:
@@ -115,10 +115,10 @@ class Writer:
                     await asyncio.sleep(PAUSE)
 
     async def _poll(self, journal: Journal) -> None:
-        for entry in self._pending[:POLLED_AT_ONCE]:
-            said = await journal.status(entry.tx_id)
-            if said == TransactionStatus.COMMITTED:
+        for entry in self._pending[:POLL_BATCH_SIZE]:
+            status = await journal.status(entry.tx_id)
+            if status == TransactionStatus.COMMITTED:
                 self.committed.append(entry)
                 self._committed_at.append(time.monotonic())
-            if said in (TransactionStatus.COMMITTED, TransactionStatus.INVALID):
+            if status in (TransactionStatus.COMMITTED, TransactionStatus.INVALID):
                 self._pending.remove(entry)

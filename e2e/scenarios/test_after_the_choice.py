@@ -18,7 +18,7 @@ NewNetwork = Callable[..., Network]
 @pytest.mark.extended
 def test_recovery_completes_if_the_winner_is_killed_before_the_opening_commits(network: NewNetwork) -> None:
     """CCF before 7.0.18 cannot continue from this state (CCF facts §8.8), so the operator starts a new attempt."""
-    bank = network().busy()
+    bank = network().open_with_writer()
     bank.kubectl.apply(bank.manifest(ledgerSignatures={"delay": "8000ms"}))  # Applies only to new nodes.
     bank.kill(*bank.trusted()[:2])
     winner = bank.accept_recovery()

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from e2e.harness.consortium import Consortium
-from e2e.harness.documentation_reader import lay_out, open_terminal
+from e2e.harness.documentation_reader import open_terminal, write_user_files
 from e2e.harness.network import Network, Setting
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
@@ -36,12 +36,12 @@ def test_manual_recovery_loses_nothing_and_the_operator_resumes_management(
         return terminal.follow(page.section(section), within=300)
 
     bank = network(consortium=Consortium(threshold=1, members=[generate_member("alice")]))
-    lay_out(bank, tmp_path)
+    write_user_files(bank, tmp_path)
     bank.open()
     bank.write()
     last = bank.client.committed[-1].tx_id
 
-    with operator.away():
+    with operator.stopped():
         dead = bank.serving()[:2]
         bank.kill(*dead)
         ended = "--for=jsonpath={.status.containerStatuses[0].state.terminated.reason}"

@@ -12,8 +12,8 @@ from e2e.harness.waiting import throughout
 
 NewNetwork = Callable[..., Network]
 
-IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
-LATE = 4.0
+SHORT_LOSS_WINDOW = {"recovery": {"quorumLossWindow": "3s"}}
+FROZEN_SECONDS = 4.0
 """Seconds for which the node does not answer the restarted operator. Real CCF can take longer."""
 
 
@@ -21,7 +21,7 @@ LATE = 4.0
 @pytest.mark.alone
 def test_no_recovery_starts_if_the_only_remaining_node_answers_late(network: NewNetwork, operator: Operator) -> None:
     """The remaining node is the whole network, but it is frozen when the operator first queries it."""
-    bank = network(spec=IMPATIENT).busy()
+    bank = network(spec=SHORT_LOSS_WINDOW).open_with_writer()
     left = bank.primary()
     removed = [name for name in bank.trusted() if name != left]
     uid = bank.kubectl.get("pod", left)["metadata"]["uid"]
@@ -31,9 +31,11 @@ def test_no_recovery_starts_if_the_only_remaining_node_answers_late(network: New
     bank.kill(*removed)
     bank.writer.wait_for_more(5)
     bank.setting.faults.freeze(bank.kubectl, left)
-    operator.ask_for(1)
+    operator.request_replicas(1)
     bank.wait_for("both exits are noticed", lambda s: {r["name"] for r in s["nodes"] if r.get("ended")} >= set(removed))
-    throughout("no attempt starts while the node is frozen", lambda: not bank.status().get("attempt"), during=LATE)
+    throughout(
+        "no attempt starts while the node is frozen", lambda: not bank.status().get("attempt"), during=FROZEN_SECONDS
+    )
     bank.setting.faults.thaw(bank.kubectl, left)
     bank.wait_for("both are known to be gone", lambda s: not {r["name"] for r in s["nodes"]} & set(removed))
     throughout("nothing is recovered", lambda: uid in bank.uids() and not bank.status().get("attempt"), during=10)

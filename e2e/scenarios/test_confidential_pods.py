@@ -13,8 +13,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from e2e.harness.consortium import Consortium, patiently
-from e2e.harness.faults import OwnCluster
+from e2e.harness.consortium import Consortium, retry
+from e2e.harness.faults import LocalCluster
 from e2e.harness.operator_member import add_operator_member
 from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import eventually
@@ -48,7 +48,7 @@ class PolicyConsortium(Consortium):
 @pytest.fixture
 def virtual_nodes(setting):
     """Label all Kubernetes nodes as virtual nodes. No other scenario selects this label."""
-    if not isinstance(setting.faults, OwnCluster):
+    if not isinstance(setting.faults, LocalCluster):
         pytest.skip("the scenario labels Kubernetes nodes, which it does only on the local test cluster")
     setting.kubectl.run("label", "nodes", "--all", "--overwrite", "virtualization=virtualnode2")
     yield
@@ -61,7 +61,7 @@ def test_confidential_pods_are_created_replaced_rolled_out_and_recovered(network
     add_operator_member(bank, environment)
     bank.consortium = PolicyConsortium(operator=bank.consortium.operator)
     _set_policy(bank, FIRST_POLICY)
-    bank.busy()
+    bank.open_with_writer()
     # On SEV-SNP, CCF itself allows the host data of the first node.
     _pass(bank, [{"name": "add_snp_host_data", "args": {"host_data": _digest(FIRST_POLICY), "security_policy": ""}}])
     first = _check_pods(bank, FIRST_POLICY)
@@ -86,7 +86,7 @@ def test_confidential_pods_are_created_replaced_rolled_out_and_recovered(network
     _check_pods(bank, SECOND_POLICY)
 
     bank.kill(*bank.trusted())
-    bank.approve_if_asked()
+    bank.approve_if_required()
     bank.let_members_recover()
     last = _check_pods(bank, SECOND_POLICY)
     bank.check_nothing_is_missing()
@@ -101,7 +101,7 @@ def test_confidential_pods_are_created_replaced_rolled_out_and_recovered(network
 def test_standing_approval_reopens_the_service_after_confidential_pods_crash(network, measured):
     bank = network(spec=SPEC | {"recovery": {"standingApproval": {"allVolumesVerified": True}}})
     _set_policy(bank, FIRST_POLICY)
-    with running_agents(bank.busy()):
+    with running_agents(bank.open_with_writer()):
         bank.kill(*bank.trusted())
         crashed = datetime.now(UTC)
         [attempt] = bank.wait_for_recovered(within=180)["history"]
@@ -115,7 +115,7 @@ def _digest(policy):
 
 
 def _pass(bank, actions):
-    patiently("the members accept the proposal", lambda: bank.consortium.pass_actions(bank.interface(), actions))
+    retry("the members accept the proposal", lambda: bank.consortium.pass_actions(bank.interface(), actions))
 
 
 def _set_policy(bank, policy):

@@ -28,7 +28,7 @@ def test_a_network_survives_a_drain_and_an_attempt_to_uninstall_the_operator(
 ) -> None:
     bank = governed()
     _drain_in_turn(bank, [bank.machine_of(bank.primary())])
-    pods = bank.living()
+    pods = bank.running_pod_uids()
     _try_to_uninstall(bank, environment)
     bank.wait_for_recovered(recoveries=0)
     serving = {pod["metadata"]["uid"] for pod in bank.pods() if pod["metadata"]["name"] in bank.serving()}

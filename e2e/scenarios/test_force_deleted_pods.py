@@ -11,14 +11,14 @@ from e2e.harness.waiting import throughout
 
 NewNetwork = Callable[..., Network]
 
-IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
+SHORT_LOSS_WINDOW = {"recovery": {"quorumLossWindow": "3s"}}
 
 
 @pytest.mark.extended
 @pytest.mark.alone
 def test_force_deleted_pods_are_not_recovered_while_their_processes_run(network: NewNetwork) -> None:
     """The finalizer keeps each pod until its kubelet reports that the process has terminated."""
-    bank = network(spec=IMPATIENT).busy()
+    bank = network(spec=SHORT_LOSS_WINDOW).open_with_writer()
     before, victims = bank.uids(), bank.trusted()[:2]
     for victim in victims:
         bank.setting.faults.cut_api(bank.machine_of(victim))

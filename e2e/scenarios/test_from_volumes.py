@@ -11,20 +11,20 @@ import pytest
 
 from ccf_operator.ccf.versions.upgrades import refused_candidate
 from ccf_operator.ccf.versions.version import CCFVersion
-from e2e.harness.ledger_files import leave_on_volumes
-from e2e.harness.network import WHOLE, Network
+from e2e.harness.ledger_files import import_onto_volumes
+from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.tx_ids import tx_id
 
 NewNetwork = Callable[..., Network]
 
-FOREIGN = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf" / "ledgers"
+REAL_LEDGERS = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf" / "ledgers"
 """Ledgers written by real CCF nodes, with the TxID to which each recovers."""
 WRITTEN_BY = CCFVersion.parse("7.0.0-dev5")
 
 
 @pytest.mark.extended
 def test_volumes_without_annotations_are_scanned_and_recovered(network: NewNetwork) -> None:
-    bank = network().busy()
+    bank = network().open_with_writer()
     bank.writer.wait_for_more()
     certificate = bank.identity()["service_cert.pem"]
     bank.delete()
@@ -36,7 +36,7 @@ def test_volumes_without_annotations_are_scanned_and_recovered(network: NewNetwo
     bank.wait_for(
         "approval is required, because the configuration is unknown", lambda s: s["reason"] == "ApprovalRequired"
     )
-    bank.approve_as_told()
+    bank.run_approval_command()
     bank.let_members_recover()
     assert bank.identity()["previous_service_cert.pem"] == certificate
     bank.check_nothing_is_missing()
@@ -45,12 +45,12 @@ def test_volumes_without_annotations_are_scanned_and_recovered(network: NewNetwo
 @pytest.mark.extended
 def test_imported_divergent_ledgers_recover_as_on_real_ccf(network: NewNetwork) -> None:
     bank = network()
-    told = json.loads((FOREIGN / "divergent" / "facts.json").read_text())["recovered"]
-    blocked = _adopt_ledgers(bank, "divergent", sorted(told))
+    expected = json.loads((REAL_LEDGERS / "divergent" / "facts.json").read_text())["recovered"]
+    blocked = _adopt_ledgers(bank, "divergent", sorted(expected))
     recovered = {ledger: candidate.get("txID") for ledger, candidate in blocked.items()}
-    assert recovered == {node: annotation["transaction_id"] for node, annotation in told.items()}
+    assert recovered == {node: annotation["transaction_id"] for node, annotation in expected.items()}
     assert bank.status()["attempt"]["forks"]
-    bank.approve_as_told()
+    bank.run_approval_command()
     winner = bank.wait_for_winner()["winner"]
     assert winner["txID"] == max(recovered.values(), key=tx_id)
     bank.wait_for_phase("AwaitingMembers")
@@ -63,9 +63,9 @@ def test_the_intact_one_of_three_imported_ledgers_is_chosen(network: NewNetwork)
     candidates = _adopt_ledgers(bank, "damaged", ["intact", broken, shorter])
     assert (candidates["intact"]["result"], candidates["intact"]["txID"]) == ("Recovered", "2.183")
     assert candidates[broken]["result"] == "Damaged", candidates[broken]
-    assert candidates[shorter]["result"] in WHOLE | {"Damaged"}
+    assert candidates[shorter]["result"] in INTACT_RESULTS | {"Damaged"}
     assert tx_id(candidates[shorter].get("txID") or "0.0") < (2, 183)
-    bank.approve_as_told()
+    bank.run_approval_command()
     assert bank.wait_for_winner()["winner"]["volume"] == candidates["intact"]["volume"]
     bank.wait_for_phase("AwaitingMembers")
 
@@ -77,8 +77,8 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
     if refused_candidate(CCFVersion.parse(image["version"]), WRITTEN_BY) is not None:
         pytest.skip(f"CCF {image['version']} does not go on with ledgers of {WRITTEN_BY}")
     source = dict(zip(sorted(bank.volumes()), ledgers, strict=True))
-    given = {volume: [FOREIGN / where / ledger / "ledger"] for volume, ledger in source.items()}
-    leave_on_volumes(bank, given, (FOREIGN / where / "previous_service_cert.pem").read_text())
+    given = {volume: [REAL_LEDGERS / where / ledger / "ledger"] for volume, ledger in source.items()}
+    import_onto_volumes(bank, given, (REAL_LEDGERS / where / "previous_service_cert.pem").read_text())
     bank.create()
     _decide(
         bank, "Adopt", _orphaned_volumes(bank, "all volumes are found", lambda volumes: len(volumes) == len(source))

@@ -19,7 +19,7 @@ def _on_small_disks(network: NewNetwork, setting: Setting, size: str) -> Network
 @pytest.mark.extended
 @pytest.mark.alone
 def test_a_full_disk_is_reported_and_its_ledger_is_not_chosen(network: NewNetwork, setting: Setting) -> None:
-    bank = _on_small_disks(network, setting, "32m").busy()
+    bank = _on_small_disks(network, setting, "32m").open_with_writer()
     bank.write()
     victim = bank.primary()
     volume, others = bank.volume_of(victim), [node for node in bank.trusted() if node != victim]
@@ -40,7 +40,7 @@ def test_a_full_disk_is_reported_and_its_ledger_is_not_chosen(network: NewNetwor
     assert candidate["result"] != "Recovered", candidate
     assert reports_full_disk(str(candidate)), candidate
     assert attempt["winner"]["volume"] != volume
-    setting.faults.drain(bank.kubectl, volume)
+    setting.faults.free_space(bank.kubectl, volume)
     bank.let_members_recover()
     bank.check_every_node_gives_receipts()
     bank.check_nothing_is_missing()

@@ -37,7 +37,7 @@ def variables(environment: Environment) -> Iterator[dict[str, str]]:
 
     eventually("no network exists (after a demo, run make demo-clean)", lambda: not networks(), within=120, every=1)
     setting.faults.recycle_volumes()
-    setting.faults.disturb("an uninstalled chart")
+    setting.faults.require_alone("an uninstalled chart")
 
     inherited = {name: value for name, value in kubectl.environment().items() if not name.startswith("CCF_")}
     directories = [str(Path(program).parent) for program in (sys.executable, environment.helm, kubectl.program)]

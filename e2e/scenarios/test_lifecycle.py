@@ -7,8 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from e2e.harness.client import status_code
-from e2e.harness.consortium import patiently
-from e2e.harness.network import WHOLE, Network
+from e2e.harness.consortium import retry
+from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
 from required_actions import required
@@ -35,9 +35,9 @@ def _create_and_open(bank: Network) -> None:
     assert status_code(bank.interface(), "POST", "/node/join") == 503
     assert status_code(bank.interface(), "DELETE", "/node/network/nodes/self") == 503
     assert status_code(bank.interface(), "GET", "/node/network/nodes/self") == 200
-    patiently("the members open it", lambda: bank.consortium.open(bank.interface()))
+    retry("the members open it", lambda: bank.consortium.open(bank.interface()))
     status = bank.wait_for("every node serves", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
-    patiently("the journal is installed", lambda: bank.consortium.install_app(bank.interface()))
+    retry("the journal is installed", lambda: bank.consortium.install_app(bank.interface()))
     bank.write()
     assert bank.missing() == []
     assert len(bank.volumes()) == 3
@@ -66,7 +66,9 @@ def _recover_with_a_lagging_ledger(bank: Network) -> None:
     bank.kubectl.delete("pod", survivors, "--wait=false")
 
     attempt = bank.wait_for_winner(within=120)
-    recovered = {one["volume"]: tx_id(one["txID"]) for one in attempt["candidates"] if one.get("result") in WHOLE}
+    recovered = {
+        one["volume"]: tx_id(one["txID"]) for one in attempt["candidates"] if one.get("result") in INTACT_RESULTS
+    }
     assert recovered[lagging_volume] < recovered[attempt["winner"]["volume"]] == max(recovered.values())
     bank.accept_recovery()
     status = bank.wait_for_recovered()

@@ -12,28 +12,28 @@ import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE
 from e2e.harness.client import lengthen_ledger, missing
-from e2e.harness.network import WHOLE, Network
+from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
 
 NewNetwork = Callable[..., Network]
 
-EVERY = 100
+SNAPSHOT_INTERVAL = 100
 """Transactions between two snapshots. The number is small, so that a few hundred entries are a long ledger."""
-LONG = {"snapshots": {"txCount": EVERY}, "pods": {"hostSpread": "Preferred"}}
+LONG = {"snapshots": {"txCount": SNAPSHOT_INTERVAL}, "pods": {"hostSpread": "Preferred"}}
 SCRUBBED = {**LONG, "storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": "10KB"}}
 """The scrubbers copy the newest snapshot to volumes whose nodes created none."""
 
 
 def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_it(network: NewNetwork) -> None:
-    bank = network(spec=SCRUBBED).busy()
-    bank.write(3 * EVERY)
+    bank = network(spec=SCRUBBED).open_with_writer()
+    bank.write(3 * SNAPSHOT_INTERVAL)
     _wait_for_snapshots_on_every_volume(bank)
     old = bank.volumes()  # The operator may create a fourth volume as soon as the first node terminates.
     bank.kill(*bank.trusted())
     awaiting = bank.wait_for_phase("AwaitingMembers")
-    assert max(one.get("snapshot") or 0 for one in awaiting["attempt"]["candidates"]) >= EVERY
+    assert max(one.get("snapshot") or 0 for one in awaiting["attempt"]["candidates"]) >= SNAPSHOT_INTERVAL
     bank.let_members_recover()
     _assert_nodes_started_from_snapshots(bank)
     bank.check_every_node_gives_receipts()
@@ -49,7 +49,7 @@ def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_i
     bank.check_nothing_is_missing()
 
 
-def _wait_for_snapshots_on_every_volume(bank: Network, least: int = EVERY) -> None:
+def _wait_for_snapshots_on_every_volume(bank: Network, least: int = SNAPSHOT_INTERVAL) -> None:
     """The choice between equal ledgers ignores snapshots, so every volume needs one."""
 
     def has_snapshots(status: dict[str, Any]) -> bool:
@@ -60,7 +60,7 @@ def _wait_for_snapshots_on_every_volume(bank: Network, least: int = EVERY) -> No
 
 def _assert_nodes_started_from_snapshots(bank: Network) -> None:
     for node in bank.serving():
-        assert bank.interface(node).ask(lambda client: client.get("/node/state"))["startup_seqno"] >= EVERY
+        assert bank.interface(node).ask(lambda client: client.get("/node/state"))["startup_seqno"] >= SNAPSHOT_INTERVAL
 
 
 @pytest.mark.extended
@@ -69,15 +69,17 @@ def test_recovery_uses_a_snapshot_after_the_volume_that_created_it_is_lost(
     network: NewNetwork, operator: Operator
 ) -> None:
     """The other volumes have received the newest snapshot, so no node replays the ledger from its start."""
-    bank = network(spec=SCRUBBED).busy()
-    bank.write(3 * EVERY)
+    bank = network(spec=SCRUBBED).open_with_writer()
+    bank.write(3 * SNAPSHOT_INTERVAL)
     _wait_for_snapshots_on_every_volume(bank)
     lost = bank.volume_of(bank.primary())
-    with operator.away():
+    with operator.stopped():
         bank.kill(*bank.trusted())
         bank.setting.faults.wipe(bank.kubectl, lost)
     attempt = bank.wait_for_winner()
-    assert all((one.get("snapshot") or 0) >= EVERY for one in attempt["candidates"] if one["volume"] != lost)
+    assert all(
+        (one.get("snapshot") or 0) >= SNAPSHOT_INTERVAL for one in attempt["candidates"] if one["volume"] != lost
+    )
     bank.let_members_recover()
     _assert_nodes_started_from_snapshots(bank)
     bank.check_every_node_gives_receipts()
@@ -88,9 +90,9 @@ def _verified_idle_network(network: NewNetwork) -> Network:
     """A network whose candidates will compare nothing before they start. Its files are larger than their samples."""
     bank = network(spec={**LONG, "recovery": {"compareBeforeStart": "0s"}, "storage": {"scrubInterval": "5s"}}).open()
     bank.write()
-    lengthen_ledger(bank.interface(bank.primary()), 5 * EVERY, SIZE)
+    lengthen_ledger(bank.interface(bank.primary()), 5 * SNAPSHOT_INTERVAL, SIZE)
     bank.write()
-    _wait_for_snapshots_on_every_volume(bank, 3 * EVERY)
+    _wait_for_snapshots_on_every_volume(bank, 3 * SNAPSHOT_INTERVAL)
     del bank.spec["storage"]
     bank.kubectl.apply(bank.manifest())
     bank.wait_for(
@@ -106,7 +108,7 @@ def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewN
     """CCF does not read the file, and its size and modification time are unchanged since it was verified."""
     bank = _verified_idle_network(network)
     corrupted = min(bank.volumes())
-    with operator.away():
+    with operator.stopped():
         bank.kill(*bank.trusted())
         closed = sorted(
             _files(bank, corrupted, "ledger_*.committed"), key=lambda it: int(re.findall(r"\d+", it.name)[0])
@@ -118,7 +120,7 @@ def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewN
     candidates = {one["volume"]: one for one in bank.wait_for_winner()["candidates"]}
     found = candidates.pop(corrupted)
     assert found["comparesFirst"]
-    assert found["result"] not in WHOLE
+    assert found["result"] not in INTACT_RESULTS
     assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
     assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
     assert corrupted not in map(bank.volume_of, bank.trusted())
@@ -159,10 +161,10 @@ def test_committed_files_of_a_lost_branch_are_not_used_by_later_recoveries(
     """An administrator pins a shorter ledger. The other volumes keep committed files beyond its end."""
     manual = {**LONG, "recovery": {"mode": "Manual"}}
     bank = network(spec={**manual, "ledger": {"chunkSize": "10KB"}}).open()
-    bank.write(5 * EVERY)
+    bank.write(5 * SNAPSHOT_INTERVAL)
     short = bank.volume_of(bank.primary())
     longer = min(bank.volumes() - {short})
-    with operator.away():
+    with operator.stopped():
         bank.kill(*bank.trusted())
         _cut_the_ledger_before_the_newest_snapshot(bank, short)
         bank.spec = {**manual, "ledger": {"chunkSize": "25KB"}}
@@ -172,7 +174,7 @@ def test_committed_files_of_a_lost_branch_are_not_used_by_later_recoveries(
     bank.wait_for(
         "the possible loss is reported", lambda s: s["reason"] == "ApprovalRequired" and s["attempt"]["possibleLoss"]
     )
-    bank.approve_as_told()
+    bank.run_approval_command()
     past = bank.let_members_recover()["history"][0]
     assert past["winnerVolume"] == short
     end = tx_id(past["txID"])
@@ -189,15 +191,15 @@ def test_committed_files_of_a_lost_branch_are_not_used_by_later_recoveries(
 def _recover_from_one_volume(bank: Network, operator: Operator, left: str, recoveries: int = 1) -> None:
     """Wipe all other volumes, and check that the remaining one has every entry up to its last TxID."""
     bank.check_every_node_gives_receipts()
-    with operator.away():
+    with operator.stopped():
         bank.lose_all_volumes_but(left)
     bank.wait_for_phase("Blocked")
     before = bank.committed()
-    bank.approve_as_told()
+    bank.run_approval_command()
     past = bank.let_members_recover(recoveries)["history"][0]
     assert past["winnerVolume"] == left
     bank.check_every_node_gives_receipts()
-    bank.check_only_the_told_is_missing(before, past["txID"])
+    bank.assert_only_approved_loss(before, past["txID"])
 
 
 @pytest.mark.extended
@@ -205,8 +207,8 @@ def _recover_from_one_volume(bank: Network, operator: Operator, left: str, recov
 def test_retention_removes_old_generations_only_on_request_and_the_volume_still_recovers(
     network: NewNetwork, operator: Operator
 ) -> None:
-    bank = network(spec=SCRUBBED).busy()
-    bank.write(2 * EVERY)
+    bank = network(spec=SCRUBBED).open_with_writer()
+    bank.write(2 * SNAPSHOT_INTERVAL)
     bank.kill(*bank.trusted())
     winner = bank.let_members_recover()["history"][0]["winnerVolume"]
     joined = min(bank.volumes() - {winner})

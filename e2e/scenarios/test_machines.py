@@ -7,23 +7,23 @@ from datetime import UTC, datetime
 import pytest
 
 from e2e.harness.kubectl import Object
-from e2e.harness.network import WHOLE, Network
+from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import eventually, throughout
 from required_actions import required
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 
-HURRIED = {"quorumLossWindow": "3s", "startDeadline": "10s"}
+SHORT_DEADLINES = {"quorumLossWindow": "3s", "startDeadline": "10s"}
 
 
 def test_standing_approval_reopens_the_service_after_two_hosts_are_declared_out_of_service(network, setting, measured):
     spec = {
         "storage": {"storageClassName": setting.faults.ext4_volumes()},
         "pods": {"hostSpread": "Preferred"},  # All new nodes must fit on the one Kubernetes node that is left.
-        "recovery": HURRIED | {"standingApproval": {"outOfService": {"rpo": "10m"}}},
+        "recovery": SHORT_DEADLINES | {"standingApproval": {"outOfService": {"rpo": "10m"}}},
     }
-    bank = network(spec=spec).busy()
+    bank = network(spec=spec).open_with_writer()
     survivor = bank.primary()  # A backup can lack the last commits, which this approval would accept.
     volume = bank.volume_of(survivor)
     destroyed = [bank.machine_of(name) for name in bank.trusted() if name != survivor]
@@ -45,7 +45,7 @@ def test_standing_approval_reopens_the_service_after_two_hosts_are_declared_out_
 
 def test_disconnected_kubelets_cause_no_recovery_and_do_not_block_one(network):
     """If the operator's pod is on a disconnected Kubernetes node, a second operator starts while the first runs."""
-    bank = network(spec={"recovery": HURRIED}).busy()
+    bank = network(spec={"recovery": SHORT_DEADLINES}).open_with_writer()
     faults, before = bank.setting.faults, bank.uids()
     one, two, survivor = bank.trusted()
     volume = bank.volume_of(survivor)
@@ -61,7 +61,7 @@ def test_disconnected_kubelets_cause_no_recovery_and_do_not_block_one(network):
     bank.kill(one, two)
     results = {c["volume"]: c["result"] for c in bank.wait_for_winner(within=120)["candidates"]}
     assert results.pop(volume) == "Unreachable"
-    assert set(results.values()) <= WHOLE
+    assert set(results.values()) <= INTACT_RESULTS
     faults.restore_api()
     bank.accept_recovery()
     bank.wait_for_recovered()

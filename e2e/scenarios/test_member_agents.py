@@ -11,7 +11,7 @@ from ccf_operator.cli.errors import Exit
 from ccf_operator.model.identity import key_fingerprint
 from e2e.harness.agent_crashes import STEPS, Crashes
 from e2e.harness.agents import Agent, kill_all, virtual_policy
-from e2e.harness.consortium import CLIENT_PORT, patiently
+from e2e.harness.consortium import CLIENT_PORT, retry
 from e2e.harness.environment import ROOT
 from e2e.harness.governance_address import GovernanceAddress, record_endpoints
 from e2e.harness.tx_ids import tx_id
@@ -36,7 +36,7 @@ def start_agents(tmp_path):
 
 
 def test_agents_recover_a_network_without_a_manual_step(network, start_agents, tmp_path):
-    bank = network().busy()
+    bank = network().open_with_writer()
     address = GovernanceAddress.of(bank)
     alice, bob, carol = agents = start_agents(bank, bank.consortium.members)
     services, losers, winners = [service_of(bank)], set(), set()
@@ -96,7 +96,7 @@ def test_agents_recover_a_network_without_a_manual_step(network, start_agents, t
 
 @pytest.mark.extended
 def test_agents_refuse_an_approved_loss_and_follow_after_trust(network, start_agents, tmp_path):
-    bank = network(spec={"recovery": {"mode": "Manual"}}).busy()
+    bank = network(spec={"recovery": {"mode": "Manual"}}).open_with_writer()
     address = GovernanceAddress.of(bank)
     alice, bob, _ = agents = start_agents(bank, bank.consortium.members)
     old = service_of(bank)
@@ -110,7 +110,7 @@ def test_agents_refuse_an_approved_loss_and_follow_after_trust(network, start_ag
     assert bank.decide("Pin", token, volume)["status"]["state"] == "Applied"
     bank.wait_for_phase("Blocked")
     before = bank.committed()
-    bank.approve_as_told()
+    bank.run_approval_command()
     certificate = bank.wait_for_phase("AwaitingMembers")["attempt"]["winner"]["serviceCertificate"]
 
     def check_refusal(status):
@@ -150,12 +150,12 @@ def test_agents_refuse_an_approved_loss_and_follow_after_trust(network, start_ag
         assert agent.run("trust", str(tmp_path / "recovered.pem")).returncode == 0
         assert agent.wait_for_witness(service=key_fingerprint(certificate))["failedChecks"] == []
         assert (agent.metrics()["needs_member"], agent.signed()) == (0, [])
-    assert bank.check_only_the_told_is_missing(before, recovered)
+    assert bank.assert_only_approved_loss(before, recovered)
 
 
 @pytest.mark.extended
 def test_an_agent_from_the_chart_helps_to_open_a_recovered_service(network, environment, start_agents):
-    bank = network().busy()
+    bank = network().open_with_writer()
     alice, bob, _ = bank.consortium.members
     [process] = start_agents(bank, [bob])  # the third member has no agent, so the pod's vote and share are needed
     kubectl, pod, old = bank.kubectl, "alice-ccf-member-agent-0", service_of(bank)
@@ -206,7 +206,7 @@ def policy_for(bank, certificate=None):
     """Return a policy that accepts the code in the service's join policy."""
     address, path = GovernanceAddress.of(bank), "/gov/service/join-policy?api-version=2024-07-01"
     trusted = certificate or certificate_of(bank)
-    return virtual_policy(patiently("the address leads to the service", lambda: address.get(path, trusted)))
+    return virtual_policy(retry("the address leads to the service", lambda: address.get(path, trusted)))
 
 
 def wait_for_witnesses(bank, agents):

@@ -16,12 +16,12 @@ NewNetwork = Callable[..., Network]
 @pytest.mark.alone
 def test_nothing_is_lost_after_etcd_is_restored_from_before_a_recovery(network: NewNetwork) -> None:
     """The kubelets stop the pods that the restored etcd does not know. The pods that it knows have terminated."""
-    bank = network().busy()
-    bank.setting.faults.save_objects()
+    bank = network().open_with_writer()
+    bank.setting.faults.back_up_etcd()
     bank.writer.wait_for_more()
     _recover(bank)
     identity = bank.identity()
-    bank.setting.faults.restore_objects()
+    bank.setting.faults.restore_etcd()
     recovered = _follow(bank, 2)
     assert recovered["service"]["recoveryCount"] == 2
     assert bank.identity()["previous_service_cert.pem"] == identity["service_cert.pem"]
@@ -45,7 +45,7 @@ def _follow(bank: Network, recoveries: int) -> dict[str, Any]:
             adopted.append(token)
             bank.decide("Adopt", token)
         elif status.get("reason") == "ApprovalRequired":
-            bank.approve_as_told()
+            bank.run_approval_command()
         return (status.get("attempt") or {}).get("winner") is not None and status.get("phase") == "AwaitingMembers"
 
     bank.wait_for("members are asked", act, within=240)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from e2e.harness.environment import Environment, install
-from e2e.harness.network import WHOLE, Network
+from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.operator import Operator
 from e2e.harness.waiting import eventually
 
@@ -19,7 +19,7 @@ Measured = Callable[[str, object], None]
 
 @pytest.mark.alone
 def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: NewNetwork, operator: Operator) -> None:
-    bank = network().busy()
+    bank = network().open_with_writer()
     bank.kill(*bank.trusted()[:2])
     killed_at = _kill_at_each_step_until(bank, operator, ("AwaitingMembers", "AcceptService"))
     winner = bank.status()["attempt"]["winner"]
@@ -66,9 +66,9 @@ def two_operators(environment: Environment) -> Iterator[Operator]:
 def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
-    bank = network(spec={"recovery": {"quorumLossWindow": "3s", "startDeadline": "10s"}}).busy()
+    bank = network(spec={"recovery": {"quorumLossWindow": "3s", "startDeadline": "10s"}}).open_with_writer()
     machine = bank.machine_of(bank.primary())
-    leader, primary = two_operators.lead_from(machine), bank.primary()
+    leader, primary = two_operators.move_leader_to(machine), bank.primary()
     assert bank.machine_of(primary) == machine
     volume, another = bank.volume_of(primary), next(name for name in bank.trusted() if name != primary)
     before = bank.uids()
@@ -84,8 +84,8 @@ def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
     measured("first candidate created, after the machine was lost", f"{time.monotonic() - lost:.1f} s")
     attempt = bank.wait_for_winner()
     results = {candidate["volume"]: candidate["result"] for candidate in attempt["candidates"]}
-    assert results.pop(volume) not in WHOLE
-    assert set(results.values()) <= WHOLE
+    assert results.pop(volume) not in INTACT_RESULTS
+    assert set(results.values()) <= INTACT_RESULTS
     bank.setting.faults.power_on(machine)
     bank.accept_recovery()
     bank.wait_for_recovered()
@@ -97,7 +97,7 @@ def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
 def test_leader_frozen_past_its_lease_does_not_disrupt_the_recovery_when_it_resumes(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
-    bank = network().busy()
+    bank = network().open_with_writer()
     leader = two_operators.leader()
     with two_operators.frozen(leader):
         bank.kill(*bank.trusted()[:2])
@@ -112,11 +112,11 @@ def test_leader_frozen_past_its_lease_does_not_disrupt_the_recovery_when_it_resu
     assert [past["number"] for past in status["history"]] == [1]
     assert len(bank.volumes()) == 3
     eventually("three pods are left", lambda: len(bank.pods()) == 3, within=30)
-    assert two_operators.undisturbed() == 2
+    assert two_operators.count_ready_without_restarts() == 2
     bank.check_nothing_is_missing()
 
     leader = two_operators.leader()
-    told = time.monotonic()
+    deleted_at = time.monotonic()
     two_operators.kubectl.delete("pod", [leader], "--wait=false")
     eventually("another operator leads", lambda: two_operators.leader() not in ("", leader), within=60, every=0.1)
-    measured("another leads, after the leader was told to end", f"{time.monotonic() - told:.1f} s")
+    measured("another leads, after the leader was told to end", f"{time.monotonic() - deleted_at:.1f} s")

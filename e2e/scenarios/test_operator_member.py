@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from e2e.harness.consortium import patiently
+from e2e.harness.consortium import retry
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from e2e.harness.waiting import eventually
@@ -47,7 +47,7 @@ def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered
     assert proposal["id"][:8] in status["nextStep"]
     winner = status["attempt"]["winner"]
     interface = bank.interface(winner["node"], winner["serviceCertificate"])
-    patiently("the members vote", lambda: bank.consortium.vote(interface, proposal["id"]))
-    patiently("the members submit shares", lambda: bank.consortium.submit_shares(interface))
+    retry("the members vote", lambda: bank.consortium.vote(interface, proposal["id"]))
+    retry("the members submit shares", lambda: bank.consortium.submit_shares(interface))
     bank.wait_for_recovered()
     bank.check_nothing_is_missing()

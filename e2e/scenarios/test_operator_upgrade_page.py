@@ -13,14 +13,14 @@ import pytest
 
 from e2e.harness.documentation_reader import open_terminal
 from e2e.harness.environment import Environment, install, install_checkout, simulator_image
-from e2e.harness.faults import OwnCluster
+from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network, Setting
 from pages import ROOT, Reading
 from terminal import Terminal
 
 NewNetwork = Callable[..., Network]
 
-KNOWN_TO_EARLIER: dict[str, Any] = {"certificates": {}}
+OLD_RELEASE_SPEC: dict[str, Any] = {"certificates": {}}
 """Replaces the curve that scenarios choose, because the CRDs of the older releases have no such field."""
 
 LATEST_RELEASE = "3a9ebfb9"
@@ -28,7 +28,7 @@ LATEST_RELEASE = "3a9ebfb9"
 UPGRADE_PAGES = {"7e05a18": "how-to/back-up-and-upgrade.md", "b6311d00": "how-to/upgrade-the-operator.md"}
 """The older releases, and the page on which each documents the upgrade of the operator."""
 
-ITS_CCF = "7.0.0-dev5"
+OLD_RELEASE_CCF = "7.0.0-dev5"
 """A CCF release that every released operator supports."""
 
 
@@ -43,7 +43,7 @@ def unpack(release: str, directory: Path) -> Path:
 
 @pytest.fixture
 def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
-    if not isinstance(setting.faults, OwnCluster):
+    if not isinstance(setting.faults, LocalCluster):
         pytest.skip("only the local test cluster can build and load the image of a release")
     with open_terminal(setting, tmp_path) as opened:
         opened.run(f"PATH={Path(environment.helm).parent}:$PATH; ln -s {ROOT / 'charts'} charts")
@@ -57,12 +57,12 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
 ) -> None:
     page = Reading("operate/upgrade-the-operator.md", __file__)
     named = os.environ.get("EARLIER_OPERATOR")
-    checkout, spec = (Path(named), KNOWN_TO_EARLIER) if named else (unpack(LATEST_RELEASE, tmp_path), {})
+    checkout, spec = (Path(named), OLD_RELEASE_SPEC) if named else (unpack(LATEST_RELEASE, tmp_path), {})
     bank, recovering = network(spec=spec), network(name="mill", nodes=1, spec=spec)
     try:
         install_checkout(environment, checkout)
         recovering.create()
-        bank.busy()
+        bank.open_with_writer()
         recovering.open().write()
         recovering.kill(*recovering.trusted())
         chosen = recovering.wait_for_winner()
@@ -88,15 +88,15 @@ def test_a_release_is_upgraded_by_its_own_documented_command(
 ) -> None:
     """The nodes keep running, a new node joins through them, and a recovery keeps what both kinds wrote."""
     if os.environ.get("CCF_IMAGE"):
-        pytest.skip(f"the releases need the simulator's image of CCF {ITS_CCF}")
+        pytest.skip(f"the releases need the simulator's image of CCF {OLD_RELEASE_CCF}")
     checkout = unpack(release, tmp_path)
     page = (checkout / "docs" / UPGRADE_PAGES[release]).read_text()
     [upgrade] = re.findall(r"(?m)^ *helm upgrade .*image\.tag=\$TAG.*$", page)
-    spec = {**KNOWN_TO_EARLIER, "image": simulator_image(ITS_CCF)}
+    spec = {**OLD_RELEASE_SPEC, "image": simulator_image(OLD_RELEASE_CCF)}
     try:
         install_checkout(environment, checkout, tag=release)
         # Opening a network needs only `phase`, `readyNodes` and `nodes[].joinedAt`, which every release writes.
-        bank = network(spec=spec).busy()
+        bank = network(spec=spec).open_with_writer()
         pods = bank.uids()
         terminal.run(upgrade, within=300)
         check_upgraded_without_restarts(bank, environment, pods)
@@ -125,7 +125,7 @@ def replace_a_node_and_recover(bank: Network, pods: set[str]) -> None:
     bank.wait_for("the operator sees that the node has exited", lambda _: lost not in bank.trusted())
     assert "rollout" not in bank.let_members_recover(recoveries=0)
     assert set(others) < set(bank.trusted())
-    assert len(pods & bank.living()) == len(others)
+    assert len(pods & bank.running_pod_uids()) == len(others)
     bank.writer.wait_for_more()
     bank.kill(*others)
     bank.let_members_recover()

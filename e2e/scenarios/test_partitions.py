@@ -11,28 +11,28 @@ from e2e.harness.waiting import eventually, throughout
 
 NewNetwork = Callable[..., Network]
 
-IMPATIENT = {"recovery": {"quorumLossWindow": "3s"}}
+SHORT_LOSS_WINDOW = {"recovery": {"quorumLossWindow": "3s"}}
 """A short window lets the scenario see sooner that a suspected loss of quorum causes no recovery."""
-LONG = 12.0
+OBSERVATION_SECONDS = 12.0
 """How long the fault is observed. This covers several election timeouts and quorum loss windows."""
 
 
 @pytest.mark.quick
 def test_partition_without_quorum_is_reported_but_starts_no_recovery(network: NewNetwork) -> None:
-    bank = network(spec=IMPATIENT).busy()
+    bank = network(spec=SHORT_LOSS_WINDOW).open_with_writer()
     before = bank.uids()
     one, two, _ = bank.trusted()
-    _part(bank, [one])
-    _part(bank, [two])
+    _isolate(bank, [one])
+    _isolate(bank, [two])
     suspected = bank.wait_for("the loss of quorum is suspected", lambda s: s["quorum"]["verdict"] == "Suspected")
     assert suspected["phase"] == "Degraded"
     assert len(suspected["quorum"]["evidence"]) == 3
-    throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=LONG)
-    bank.setting.faults.join_up()
-    _whole_again(bank, before)
+    throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=OBSERVATION_SECONDS)
+    bank.setting.faults.heal_partitions()
+    _assert_healthy_without_recovery(bank, before)
 
 
-def _part(bank: Network, ones: list[str]) -> None:
+def _isolate(bank: Network, ones: list[str]) -> None:
     others = [name for name in bank.trusted() if name not in ones]
     bank.setting.faults.partition(bank.kubectl, ones, others)
 
@@ -43,7 +43,7 @@ def _untouched(bank: Network, before: set[str]) -> bool:
     return bank.uids() >= before and not deleted and not status.get("attempt") and not status.get("history")
 
 
-def _whole_again(bank: Network, before: set[str]) -> None:
+def _assert_healthy_without_recovery(bank: Network, before: set[str]) -> None:
     bank.wait_for("the network runs", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3", within=60)
     assert bank.status()["recoveries"] == 0
     eventually("the same nodes run as before", lambda: bank.uids() == before, within=30)

@@ -18,25 +18,25 @@ NewNetwork = Callable[..., Network]
 
 @pytest.mark.extended
 def test_an_administrator_starts_the_recovery_of_a_frozen_majority(network: NewNetwork, tmp_path: Path) -> None:
-    bank = network(spec={"recovery": {"quorumLossWindow": "5s"}}).busy()
-    at = prepare_cli_user(bank, tmp_path)
+    bank = network(spec={"recovery": {"quorumLossWindow": "5s"}}).open_with_writer()
+    cli = prepare_cli_user(bank, tmp_path)
     for node in bank.trusted()[:2]:
         bank.setting.faults.freeze(bank.kubectl, node)
     bank.wait_for("the loss of quorum is suspected", lambda s: s["reason"] == "QuorumSuspected")
     throughout("no recovery starts automatically", lambda: not bank.status().get("attempt"), during=10)
-    plan: dict[str, Any] = json.loads(at.ccf("recovery", "plan", "bank", "-o", "json"))
+    plan: dict[str, Any] = json.loads(cli.ccf("recovery", "plan", "bank", "-o", "json"))
     assert any("kubectl ccf recovery start bank" in choice["command"] for choice in plan["choices"])
-    at.ccf("recovery", "start", "bank", "--yes")
+    cli.ccf("recovery", "start", "bank", "--yes")
     asked = bank.wait_for_phase("AwaitingMembers")
     assert asked["attempt"]["possibleLoss"] == []
-    let_members_accept(at)
+    let_members_accept(cli)
     bank.wait_for_recovered()
     bank.check_nothing_is_missing()
 
 
-def let_members_accept(at: CliUser) -> None:
+def let_members_accept(cli: CliUser) -> None:
     """Two members accept the recovered service, and submit their shares."""
     for name in ("alice", "bob"):
-        at.member(name, "open")
+        cli.member(name, "open")
     for name in ("alice", "bob"):
-        at.member(name, "submit-share", "--enc-key", at.file(name, "enc_privk"))
+        cli.member(name, "submit-share", "--enc-key", cli.file(name, "enc_privk"))

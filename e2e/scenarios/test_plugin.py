@@ -25,19 +25,19 @@ def test_plugin_opens_a_network_approves_a_loss_refuses_a_fork_and_reopens_the_s
     network: NewNetwork, tmp_path: Path
 ) -> None:
     bank = network()
-    at = prepare_cli_user(bank, tmp_path)
+    cli = prepare_cli_user(bank, tmp_path)
     bank.create()
     bank.wait_for_phase("AwaitingOpen")
-    assert "kubectl ccf open bank" in at.ccf("status", "bank")
+    assert "kubectl ccf open bank" in cli.ccf("status", "bank")
     for name in ("alice", "carol"):
-        at.member(name, "ack")
-    at.elsewhere("bob", "ack")
-    at.member("alice", "open", "--connectivity", "forward")
-    at.elsewhere("bob", "open")
+        cli.member(name, "ack")
+    cli.member_with_external_signer("bob", "ack")
+    cli.member("alice", "open", "--connectivity", "forward")
+    cli.member_with_external_signer("bob", "open")
     bank.wait_for("every node serves", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
     known = tmp_path / "service_cert.pem"
-    known.write_text(at.ccf("cert", "bank"))
-    _photograph(at, "running")
+    known.write_text(cli.ccf("cert", "bank"))
+    _save_status_output(cli, "running")
 
     lost = bank.serving()[:2]
     for record in bank.records():
@@ -45,41 +45,41 @@ def test_plugin_opens_a_network_approves_a_loss_refuses_a_fork_and_reopens_the_s
             shutil.rmtree(bank.setting.faults.volume_path(bank.kubectl, record["volume"]) / "gen-0" / "ledger")
     bank.kill(*lost)
     bank.wait_for_phase("Blocked")
-    plan = json.loads(at.ccf("recovery", "plan", "bank", "-o", "json"))
+    plan = json.loads(cli.ccf("recovery", "plan", "bank", "-o", "json"))
     assert plan["possibleLoss"]
-    _photograph(at, "blocked")
-    at.ccf("recovery", "approve", "bank", "--reason", "both disks are gone", "--yes")
+    _save_status_output(cli, "blocked")
+    cli.ccf("recovery", "approve", "bank", "--reason", "both disks are gone", "--yes")
     status = bank.wait_for_phase("AwaitingMembers")
-    _photograph(at, "awaiting-members")
+    _save_status_output(cli, "awaiting-members")
 
     _offer_a_fork(bank, status["attempt"]["winner"])
     fork_key = eventually(
         "the fork offers its service",
-        lambda: json.loads(at.ccf("status", "bank", "-o", "json"))["nodes"]["bank-fork"].get("serviceKey"),
+        lambda: json.loads(cli.ccf("status", "bank", "-o", "json"))["nodes"]["bank-fork"].get("serviceKey"),
         within=60,
     )
-    for command in (("open",), ("submit-share", "--enc-key", at.file("alice", "enc_privk"))):
-        unmasked = at.run(command[0], "bank", "--node", "bank-fork", *command[1:], *at.signing("alice"))
-        assert unmasked.returncode == 3, unmasked.stdout + unmasked.stderr
-        assert "bank-fork" in unmasked.stderr
-        assert fork_key[:8] in unmasked.stderr
-    _photograph(at, "forked")
+    for command in (("open",), ("submit-share", "--enc-key", cli.file("alice", "enc_privk"))):
+        refused = cli.run(command[0], "bank", "--node", "bank-fork", *command[1:], *cli.signing("alice"))
+        assert refused.returncode == 3, refused.stdout + refused.stderr
+        assert "bank-fork" in refused.stderr
+        assert fork_key[:8] in refused.stderr
+    _save_status_output(cli, "forked")
 
-    shown = at.member("alice", "open", "--known-service", str(known))
+    shown = cli.member("alice", "open", "--known-service", str(known))
     assert "bank-fork" in shown
     assert fork_key[:8] in shown
     assert status["attempt"]["winner"]["txID"] in shown
-    at.elsewhere("bob", "open", "--known-service", str(known))
-    at.elsewhere("bob", "submit-share", "--enc-key", at.file("bob", "enc_privk"))
-    told = bank.wait_for("all are told of bob's share", lambda s: "at" in _shares(s))
-    assert _shares(told)["reportedBy"] == ["bob"]
-    at.member("carol", "submit-share", "--enc-key", at.file("carol", "enc_privk"), "--connectivity", "forward")
+    cli.member_with_external_signer("bob", "open", "--known-service", str(known))
+    cli.member_with_external_signer("bob", "submit-share", "--enc-key", cli.file("bob", "enc_privk"))
+    reported = bank.wait_for("all are told of bob's share", lambda s: "at" in _shares(s))
+    assert _shares(reported)["reportedBy"] == ["bob"]
+    cli.member("carol", "submit-share", "--enc-key", cli.file("carol", "enc_privk"), "--connectivity", "forward")
     bank.wait_for_recovered()
-    assert "both disks are gone" in at.ccf("recovery", "history", "bank", "1")
-    assert at.ccf("cert", "bank", "--previous").strip() == known.read_text().strip()
-    assert "Succeeded" in at.ccf("status", "bank", "--reach", "forward")
-    at.ccf("report", "bank", "--out", str(tmp_path / "report.tar.gz"))
-    _photograph(at, "recovered")
+    assert "both disks are gone" in cli.ccf("recovery", "history", "bank", "1")
+    assert cli.ccf("cert", "bank", "--previous").strip() == known.read_text().strip()
+    assert "Succeeded" in cli.ccf("status", "bank", "--reach", "forward")
+    cli.ccf("report", "bank", "--out", str(tmp_path / "report.tar.gz"))
+    _save_status_output(cli, "recovered")
 
 
 def _shares(status: dict[str, Any]) -> dict[str, Any]:
@@ -92,7 +92,7 @@ def _offer_a_fork(bank: Network, winner: dict[str, Any]) -> None:
     ledger = bank.setting.faults.volume_path(kubectl, winner["volume"]) / "gen-0" / "ledger"
     files = {file.name: base64.b64encode(file.read_bytes()).decode() for file in ledger.iterdir() if file.is_file()}
     pod, settings = kubectl.get("pod", winner["node"]), kubectl.get("configmap", winner["node"])
-    fork = _forged(pod, winner["node"])
+    fork = _copy_for_fork(pod, winner["node"])
     spec = fork["spec"]
     for name in ("nodeName", "affinity", "serviceAccount"):
         spec.pop(name, None)
@@ -109,19 +109,19 @@ def _offer_a_fork(bank: Network, winner: dict[str, Any]) -> None:
             volume["emptyDir"] = {}
     spec["volumes"] += [{"name": "copy", "configMap": {"name": "bank-copy"}}]
     copy = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "bank-copy"}, "binaryData": files}
-    kubectl.apply(copy, _forged(settings, winner["node"]), fork)
+    kubectl.apply(copy, _copy_for_fork(settings, winner["node"]), fork)
 
 
-def _forged(raw: Object, node: str) -> Object:
+def _copy_for_fork(raw: Object, node: str) -> Object:
     """Return a copy of the object with the fork's name, and without the metadata that links it to the operator."""
-    made: Object = json.loads(json.dumps(raw).replace(node, "bank-fork"))
-    kept = {name: made["metadata"][name] for name in ("name", "labels") if name in made["metadata"]}
-    made["metadata"] = kept
-    made.pop("status", None)
-    return made
+    created: Object = json.loads(json.dumps(raw).replace(node, "bank-fork"))
+    kept = {name: created["metadata"][name] for name in ("name", "labels") if name in created["metadata"]}
+    created["metadata"] = kept
+    created.pop("status", None)
+    return created
 
 
-def _photograph(at: CliUser, name: str) -> None:
+def _save_status_output(cli: CliUser, name: str) -> None:
     """Save the output of `kubectl ccf status` in the directory `KEYBOARD_PICTURES`, if that variable is set."""
     if directory := os.environ.get("KEYBOARD_PICTURES"):
-        Path(directory, f"{name}.txt").write_text(at.ccf("status", "bank"))
+        Path(directory, f"{name}.txt").write_text(cli.ccf("status", "bank"))

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from e2e.harness.network import bent
+from e2e.harness.network import command_with_prelude
 from e2e.harness.running_agents import running_agents, wait_until_witnessed
 
 pytestmark = pytest.mark.alone
@@ -33,7 +33,7 @@ def reboot(bank, *machines):
 
 
 def test_synchronous_network_reopens_unattended_after_two_hosts_and_then_all_hosts_reboot(network, setting, measured):
-    bank = network(spec=storage(setting, "Synchronous") | SMALL_CHUNKS).busy()
+    bank = network(spec=storage(setting, "Synchronous") | SMALL_CHUNKS).open_with_writer()
     primary = bank.primary()
     two = [bank.machine_of(name) for name in (primary, min(set(bank.trusted()) - {primary}))]
     with running_agents(bank) as agents:
@@ -50,7 +50,7 @@ def test_synchronous_network_reopens_unattended_after_two_hosts_and_then_all_hos
 
 @pytest.mark.extended
 def test_power_cut_without_durability_loses_committed_entries_and_requires_approval(network, setting, measured):
-    bank = network(spec=storage(setting, "None")).busy()
+    bank = network(spec=storage(setting, "None")).open_with_writer()
     for volume in bank.volumes():
         # Linux writes a file back 30 seconds after its first change. Doing it now keeps that away from the cut.
         subprocess.run(["sync", "--file-system", setting.faults.volume_path(bank.kubectl, volume)], check=True)
@@ -58,9 +58,9 @@ def test_power_cut_without_durability_loses_committed_entries_and_requires_appro
     reboot(bank, "all")
     assert bank.wait_for_phase("Blocked")["reason"] == "ApprovalRequired"
     before = bank.committed()
-    assert bank.approve_as_told()["possibleLoss"]
+    assert bank.run_approval_command()["possibleLoss"]
     recovered = bank.let_members_recover()["history"][0]["txID"]
-    lost = bank.check_only_the_told_is_missing(before, recovered)
+    lost = bank.assert_only_approved_loss(before, recovered)
     assert lost
     measured("committed entries lost", f"{len(lost)} of {len(before)}")
 
@@ -75,7 +75,7 @@ def test_ten_power_cuts_at_random_moments_lose_no_entry_of_a_synchronous_network
     chance = random.Random(os.environ.get("CUT_SEED", "1"))
     # A pod that loses power while its first container is being started stays Pending until this deadline.
     spec = {"recovery": {"startDeadline": "20s"}, "pods": {"hostSpread": "Preferred"}}
-    bank = network(spec=spec | storage(setting, "Synchronous") | SMALL_CHUNKS).busy()
+    bank = network(spec=spec | storage(setting, "Synchronous") | SMALL_CHUNKS).open_with_writer()
     machines = sorted(bank.kubectl.names("nodes"))
     steps = chance.sample(RECOVERY_STEPS, len(RECOVERY_STEPS))
 
@@ -90,8 +90,8 @@ def test_ten_power_cuts_at_random_moments_lose_no_entry_of_a_synchronous_network
 
     for number, (rollout, further_cuts) in enumerate([(False, 2), (True, 1), (False, 2), (True, 1)]):
         if rollout:
-            bank.kubectl.apply(bank.manifest(command=bent(setting, f"true {number}")))
-            bank.let_members_act_until("a new node is created", lambda _: len(bank.living()) > 3)
+            bank.kubectl.apply(bank.manifest(command=command_with_prelude(setting, f"true {number}")))
+            bank.let_members_act_until("a new node is created", lambda _: len(bank.running_pod_uids()) > 3)
         last = cut("during a rollout", 6) if rollout else cut("while the service runs", 2)
         for step in (steps.pop() for _ in range(further_cuts)):
             _act_until_step(bank, step, last)
@@ -120,6 +120,6 @@ def _act_until_serving(bank):
         # A rollout stops if a new node fails. That loses nothing, and the next change of the spec starts another.
         is_settled = (status.get("rollout") or {}).get("phase", "Complete") in ("Complete", "Stopped")
         is_ready = (status["phase"], status["readyNodes"]) == ("Running", "3/3")
-        return is_settled and is_ready and len(bank.living()) == 3 and len(bank.writer.committed) > before
+        return is_settled and is_ready and len(bank.running_pod_uids()) == 3 and len(bank.writer.committed) > before
 
     bank.let_members_act_until("the service runs on three nodes", serves, within=300)

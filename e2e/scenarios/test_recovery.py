@@ -15,7 +15,7 @@ NewNetwork = Callable[..., Network]
 
 @pytest.mark.quick
 def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(network: NewNetwork) -> None:
-    bank = network().busy()
+    bank = network().open_with_writer()
     branches = kill_with_two_branches(bank)
     chosen = bank.wait_for_winner()
     candidates = {c["volume"]: tx_id(c["txID"]) for c in chosen["candidates"]}

@@ -28,7 +28,7 @@ def pool(setting: Setting) -> Iterator[str]:
 @pytest.mark.extended
 @pytest.mark.alone
 def test_network_recovers_after_restarted_kubelets_reject_running_pods(network: NewNetwork, pool: str) -> None:
-    bank = network(spec={"pods": {"nodeSelector": {LABEL: pool}}}).busy()
+    bank = network(spec={"pods": {"nodeSelector": {LABEL: pool}}}).open_with_writer()
     lost = bank.trusted()[:2]
     machines = [bank.machine_of(node) for node in lost]
     for machine in machines:
@@ -39,20 +39,22 @@ def test_network_recovers_after_restarted_kubelets_reject_running_pods(network: 
     for machine in machines:
         bank.setting.faults.restart_kubelet(machine)
     eventually("both are rejected", lambda: {_reason(bank, node) for node in lost} == {"NodeAffinity"}, within=60)
-    status = _follow_to_the_proof(bank, lost)
+    status = _wait_for_proven_loss(bank, lost)
     ended = [record["ended"] for record in status["nodes"] if record["name"] in lost and record.get("ended")]
     assert {end["evidence"] for end in ended} == {"ContainerTerminated"}
-    assert "NeverStarted" not in bank.words()
+    assert "NeverStarted" not in bank.status_text()
     eventually(
-        "it is told what the machines say", lambda: LABEL in bank.words() or "affinity" in bank.words(), within=90
+        "it is told what the machines say",
+        lambda: LABEL in bank.status_text() or "affinity" in bank.status_text(),
+        within=90,
     )
     bank.kubectl.run("label", "node", "--all", f"{LABEL}={pool}", "--overwrite")
-    bank.approve_if_asked()
+    bank.approve_if_required()
     bank.let_members_recover()
     bank.check_nothing_is_missing()
 
 
-def _follow_to_the_proof(bank: Network, rejected: list[str]) -> dict[str, Any]:
+def _wait_for_proven_loss(bank: Network, rejected: list[str]) -> dict[str, Any]:
     """Wait until both nodes are proven to have terminated, and return the status.
 
     Depending on a race in the kubelet (observed in 1.34), it reports a termination either automatically or only after

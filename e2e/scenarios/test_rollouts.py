@@ -12,7 +12,7 @@ import pytest
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
 from e2e.harness.kubectl import KubectlFailed
-from e2e.harness.network import Network, bent
+from e2e.harness.network import Network, command_with_prelude
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from required_actions import required
@@ -24,7 +24,7 @@ def test_nodes_are_upgraded_under_load_without_a_manual_step(
     governed: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:
     bank = governed()
-    new, began = bank.setting.faults.another_name(bank.setting.image), time.monotonic()
+    new, began = bank.setting.faults.alias_image(bank.setting.image), time.monotonic()
     before = _change(bank, image=new)
     asked: list[str] = []
 
@@ -43,7 +43,7 @@ def test_nodes_are_upgraded_under_load_without_a_manual_step(
 
 def test_a_primary_hands_over_when_its_pod_is_deleted(network: NewNetwork) -> None:
     """The election timeout is longer than the scenario, so only a handover can produce a new primary."""
-    bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).busy()
+    bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).open_with_writer()
     if not supports(CCFVersion.parse(bank.status()["service"]["versions"]["newest"]), Capability.HANDOVER_ON_STOP):
         pytest.skip("this version of CCF does not hand over")
     old = bank.primary()
@@ -58,8 +58,8 @@ def test_a_primary_hands_over_when_its_pod_is_deleted(network: NewNetwork) -> No
 def test_nodes_that_crash_after_they_have_joined_are_rolled_back(governed: NewNetwork) -> None:
     bank = governed()
     good = bank.record(bank.primary())["revision"]
-    fails = bent(bank.setting, 'trap "exit 0" TERM; trap "exit 1" USR1; "$@" & wait $!; exit')
-    image = bank.setting.faults.another_name(bank.setting.image)
+    fails = command_with_prelude(bank.setting, 'trap "exit 0" TERM; trap "exit 1" USR1; "$@" & wait $!; exit')
+    image = bank.setting.faults.alias_image(bank.setting.image)
     before = _change(bank, image=image, command=fails, workerThreads=1)
     seen: list[dict[str, Any]] = []
 

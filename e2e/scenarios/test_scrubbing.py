@@ -12,12 +12,12 @@ from e2e.harness.network import Network
 
 NewNetwork = Callable[..., Network]
 
-OFTEN = {"storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": "10KB"}}
+FREQUENT_SCRUBS = {"storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": "10KB"}}
 
 
 @pytest.mark.extended
 def test_corrupted_ledger_is_detected_and_its_node_is_replaced(network: NewNetwork) -> None:
-    bank = network(spec=OFTEN).busy()
+    bank = network(spec=FREQUENT_SCRUBS).open_with_writer()
     bank.write(150)
     node = next(name for name in bank.trusted() if name != bank.primary())
     volume = bank.volume_of(node)
@@ -29,10 +29,10 @@ def test_corrupted_ledger_is_detected_and_its_node_is_replaced(network: NewNetwo
     bank.wait_for("so are the others", lambda _: bank.condition("LedgersIntact")["status"] == "True")
     bank.setting.faults.flip(bank.kubectl, volume, "gen-0/ledger/ledger_1-*.committed", 1000)
     bank.wait_for("it is told", lambda _: bank.condition("LedgersIntact")["status"] == "False")
-    told = re.search(r"kubectl -n \S+ delete pod \S+", bank.condition("LedgersIntact")["message"])
-    assert told is not None
-    assert told.group().endswith(node)
-    bank.kubectl.shell(told.group())
+    command = re.search(r"kubectl -n \S+ delete pod \S+", bank.condition("LedgersIntact")["message"])
+    assert command is not None
+    assert command.group().endswith(node)
+    bank.kubectl.shell(command.group())
     bank.wait_for("it has ended", lambda s: node not in bank.trusted())
     bank.let_members_recover(recoveries=0)
     bank.wait_for("all is well", lambda _: bank.condition("LedgersIntact")["status"] == "True")

@@ -13,9 +13,9 @@ from e2e.cluster.layout import API_PORT
 from e2e.harness.assigned_users import ASSIGNED_USER, assigning_users
 from e2e.harness.connections import Connection, recording_connections
 from e2e.harness.environment import CHART, OPERATOR_NAMESPACE, RELEASE, Environment
-from e2e.harness.faults import OwnCluster
+from e2e.harness.faults import LocalCluster
 from e2e.harness.kubectl import Object
-from e2e.harness.network import Network, Setting, bent
+from e2e.harness.network import Network, Setting, command_with_prelude
 from e2e.harness.operator_member import NewNetwork, add_operator_member
 from e2e.harness.waiting import eventually
 from network_policies import default_deny, documented_policies, is_allowed
@@ -41,7 +41,7 @@ def _object(kind: str, name: str, spec: Object, version: str = "v1") -> Object:
 
 @pytest.fixture
 def strict_namespace(setting: Setting, tmp_path: Path) -> Iterator[None]:
-    if not isinstance(setting.faults, OwnCluster):
+    if not isinstance(setting.faults, LocalCluster):
         pytest.skip("only the local test cluster can reach a webhook on this machine and record connections")
     kubectl, namespace = setting.kubectl, setting.kubectl.namespace
     with assigning_users(kubectl, tmp_path):
@@ -63,7 +63,7 @@ def test_a_strict_namespace_allows_creation_rollout_backup_and_recovery(
     bank = network(nodes=1, spec={"pods": {"hostSpread": "Preferred", "userAssignment": "Platform"}})
     add_operator_member(bank, environment)
     with recording_connections(bank.kubectl) as connections:
-        bank.busy()
+        bank.open_with_writer()
         _roll_out(bank)
         bank.nodes = 3
         bank.kubectl.apply(bank.manifest())
@@ -81,7 +81,7 @@ def test_a_strict_namespace_allows_creation_rollout_backup_and_recovery(
 
 def _roll_out(bank: Network) -> None:
     [old] = eventually("the first node serves", bank.serving, within=30)
-    bank.spec["command"] = bent(bank.setting, "true")
+    bank.spec["command"] = command_with_prelude(bank.setting, "true")
     bank.kubectl.apply(bank.manifest())
     bank.wait_for("the rollout is complete", lambda status: (status.get("rollout") or {}).get("phase") == "Complete")
     assert old not in bank.serving()

@@ -9,8 +9,10 @@ from e2e.harness.waiting import eventually
 
 @pytest.mark.extended
 def test_hung_or_killed_sync_container_is_reported_and_ccf_keeps_committing(network):
-    bank = network(nodes=1).busy()  # With one node, every commit shows that this node's CCF process still works.
-    faults, before, [node] = bank.setting.faults, bank.living(), bank.serving()
+    bank = network(
+        nodes=1
+    ).open_with_writer()  # With one node, every commit shows that this node's CCF process still works.
+    faults, before, [node] = bank.setting.faults, bank.running_pod_uids(), bank.serving()
 
     def is_reported(reason):
         return bank.condition("Durable")["reason"] == reason
@@ -33,5 +35,5 @@ def test_hung_or_killed_sync_container_is_reported_and_ccf_keeps_committing(netw
     eventually("the killed container is reported", kill_until_reported, within=60, every=1)
     bank.writer.wait_for_more()
     eventually("the restarted container syncs", lambda: is_reported("Periodic"), within=90)
-    assert bank.living() == before
+    assert bank.running_pod_uids() == before
     bank.check_nothing_is_missing()

@@ -14,7 +14,7 @@ from simulator.versions import DEFAULT
 from terminal import Terminal
 
 NAMESPACE = "tutorial"
-LONGEST = 420
+BLOCK_SECONDS = 420
 """The timeout for one code block. Commands that wait also set their own timeout."""
 
 
@@ -40,7 +40,7 @@ def test_tutorial_commands_recover_the_network_and_keep_the_committed_entry(term
     page = Reading("get-started/recovery-tutorial.md", __file__)
 
     def follow(section: str) -> str:
-        return terminal.follow(page.section(section), within=LONGEST)
+        return terminal.follow(page.section(section), within=BLOCK_SECONDS)
 
     assert follow("Start a cluster").count(" Ready ") == 3
     installed = follow("Install the operator")

@@ -37,16 +37,16 @@ def test_volume_snapshots_precede_a_recovery_and_a_snapshot_backup_is_restored(
         bank.let_members_recover()
 
         terminal.follow(page.section("Take a snapshot as a backup"), within=330)
-        made = bank.kubectl.get("ccfbackup", "bank-monday")["status"]
-        assert made["recoveryCount"] == 1
+        created = bank.kubectl.get("ccfbackup", "bank-monday")["status"]
+        assert created["recoveryCount"] == 1
         eventually("the temporary volume is gone", lambda: bank.kubectl.names("pvc") == bank.volumes(), within=60)
 
-        again = network(name="again", nodes=1, consortium=bank.consortium, client=bank.client, spec=bank.spec)
-        bank.kubectl.apply(*bank.consortium.config_maps(again.name))
-        (tmp_path / "bank.yaml").write_text(json.dumps(again.manifest()))
+        restored = network(name="again", nodes=1, consortium=bank.consortium, client=bank.client, spec=bank.spec)
+        bank.kubectl.apply(*bank.consortium.config_maps(restored.name))
+        (tmp_path / "bank.yaml").write_text(json.dumps(restored.manifest()))
         terminal.follow(page.section("Restore a snapshot"))
     page.finish()
-    again.wait_for(
+    restored.wait_for(
         "the restore is refused while the original network exists",
         lambda status: any(
             one["reason"] == "NotRenderable" and f"{bank.kubectl.namespace}/{bank.name}" in one["message"]
@@ -54,12 +54,12 @@ def test_volume_snapshots_precede_a_recovery_and_a_snapshot_backup_is_restored(
         ),
     )
     bank.kubectl.delete("ccfnetwork", [bank.name])
-    again.adopt()
-    again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired")
-    again.approve_as_told()
-    assert again.wait_for_winner()["winner"]["txID"] == made["txID"]
-    again.let_members_act_until("it runs", lambda status: status["phase"] == "Running")
-    assert again.missing() == []
+    restored.adopt()
+    restored.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired")
+    restored.run_approval_command()
+    assert restored.wait_for_winner()["winner"]["txID"] == created["txID"]
+    restored.let_members_act_until("it runs", lambda status: status["phase"] == "Running")
+    assert restored.missing() == []
 
 
 @pytest.mark.alone

@@ -22,7 +22,7 @@ SPEC = {"pods": {"hostSpread": "Preferred"}, "consensus": {"electionTimeout": "1
 
 @pytest.mark.extended
 def test_recovery_needs_no_approval_if_a_third_node_fails_while_two_joiners_wait(network: NewNetwork) -> None:
-    bank = network(nodes=5, spec=SPEC).busy()
+    bank = network(nodes=5, spec=SPEC).open_with_writer()
     primary = bank.primary()
     first, second, third, _ = (name for name in bank.trusted() if name != primary)
     bank.kill(first, second)

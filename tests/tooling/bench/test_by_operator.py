@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from e2e.bench.by_operator import members_are_asked
+from e2e.bench.by_operator import status_if_awaiting_members
 from e2e.bench.recorder import WatchEvent
 
 POD = WatchEvent(0, "pods", False, {"status": {"phase": "Running"}})
@@ -18,4 +18,4 @@ RECOVERING = WatchEvent(0, "ccfnetworks", False, {"status": {"phase": "Recoverin
     ids=["nothing yet", "just now", "a pod has changed since", "not any more"],
 )
 def test_the_newest_status_counts(events: list[WatchEvent], asked: bool) -> None:
-    assert (members_are_asked(events) is not None) is asked
+    assert (status_if_awaiting_members(events) is not None) is asked

@@ -19,33 +19,33 @@ def etcd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_what_is_put_back_is_what_was_kept_and_nothing_of_later(etcd: Path) -> None:
     (etcd / "db").write_text("before")
-    memory.keep("a")
+    memory.save("a")
     (etcd / "db").write_text("after")
     (etcd / "wal").write_text("after")
-    memory.put_back("a")
+    memory.restore("a")
     assert {file.name: file.read_text() for file in etcd.iterdir()} == {"db": "before"}
     (etcd / "db").write_text("after")
-    memory.put_back("a")
+    memory.restore("a")
     assert (etcd / "db").read_text() == "before", "what is kept stays kept"
 
 
 def test_keeping_again_replaces_what_was_kept(etcd: Path) -> None:
     (etcd / "db").write_text("one")
-    memory.keep("a")
+    memory.save("a")
     (etcd / "db").write_text("two")
-    memory.keep("a")
-    memory.put_back("a")
+    memory.save("a")
+    memory.restore("a")
     assert (etcd / "db").read_text() == "two"
 
 
 @pytest.mark.parametrize("name", ["", "..", "../etcd", "a/b", "-"])
 def test_a_name_is_a_word(etcd: Path, name: str) -> None:
     with pytest.raises(ClusterError, match="no name"):
-        memory.keep(name)
+        memory.save(name)
 
 
 def test_what_was_never_kept_is_an_error_and_changes_nothing(etcd: Path) -> None:
     (etcd / "db").write_text("now")
     with pytest.raises(ClusterError, match="nothing is kept as b"):
-        memory.put_back("b")
+        memory.restore("b")
     assert (etcd / "db").read_text() == "now"

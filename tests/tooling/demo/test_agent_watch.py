@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from e2e.demo.agent_watch import AgentWatch
-from e2e.demo.status_watch import NeedsPerson
+from e2e.demo.status_watch import NeedsAdministrator
 from e2e.harness.kubectl import KubectlFailed
 from tooling.demo.screens import Page, plain
 
@@ -81,7 +81,7 @@ def test_an_incomplete_line_or_a_failed_read_loses_no_entry() -> None:
 
 def test_a_lasting_refusal_stops_the_demo_and_names_the_check() -> None:
     page, log = Page(), decision(1, "Refused", NoRollback="Failed")
-    with pytest.raises(NeedsPerson, match="bob"):
+    with pytest.raises(NeedsAdministrator, match="bob"):
         AgentWatch(lambda: {"bob": log}, plain(page), refused_for=0).poll()
     assert "NoRollback" in page.getvalue()
     assert "Lineage" not in page.getvalue()

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.status import NetworkStatus, Phase
-from e2e.demo.status_watch import Follower, NeedsPerson, Stuck
+from e2e.demo.status_watch import Follower, NeedsAdministrator, Stuck
 from e2e.harness.kubectl import KubectlFailed
 from tooling.demo.screens import Page, plain
 
@@ -35,7 +35,7 @@ BLOCKED = NetworkStatus(
 
 
 def test_a_blocked_network_stops_the_demo_with_the_reason() -> None:
-    with pytest.raises(NeedsPerson, match=r"ApprovalRequired.*a volume is missing") as need:
+    with pytest.raises(NeedsAdministrator, match=r"ApprovalRequired.*a volume is missing") as need:
         follower(Page(), BLOCKED).until("it runs", _runs, within=10)
     assert need.value.next_step == "bring it back"
 

@@ -21,12 +21,12 @@ from xml.etree import ElementTree
 RESULTS = Path("build/results")
 PROCESSORS = Path("/proc/stat")
 SLOWEST = 10
-"""Tests of each level that are named with their times."""
+"""The number of slowest tests that are listed for each level."""
 
 
 @dataclass(frozen=True)
 class Level:
-    """What became of one level; `broken` if it did not run to its end."""
+    """The result of one level. `broken` means that it did not run to completion."""
 
     name: str
     passed: int = 0
@@ -35,9 +35,9 @@ class Level:
     broken: bool = False
     seconds: float = 0.0
     busy: float | None = None
-    """The part of its time for which the machine's processors worked: near 1, only less work makes it faster."""
+    """The CPU utilisation during the level. Near 1, only less work can make the level faster."""
     slowest: tuple[tuple[str, float], ...] = ()
-    """Names of those that took longest, and their seconds, fixtures included."""
+    """The names and durations of the slowest tests, in seconds and including their fixtures."""
 
     def __str__(self) -> str:
         counts = f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped"
@@ -62,18 +62,18 @@ def run(suite: str, name: str, background: bool = False) -> Level:
 
 
 def processor_times(stat: str) -> tuple[int, int]:
-    """For how long all processors together have worked and been idle, in ticks, by the text of /proc/stat."""
+    """Return the busy and idle ticks of all CPUs together, from the text of /proc/stat."""
     user, nice, system, idle, waiting, *others = map(int, stat.splitlines()[0].split()[1:])
     return user + nice + system + sum(others[:3]), idle + waiting
 
 
 def _reports(suite: str, name: str) -> list[Path]:
-    """Of the level, and of what runs beside it: `<name>.xml`, `<name>.<part>.xml`."""
+    """Return the reports of the level and of its concurrent parts: `<name>.xml` and `<name>.<part>.xml`."""
     return [*RESULTS.glob(f"{suite}/{name}.xml"), *RESULTS.glob(f"{suite}/{name}.*.xml")]
 
 
 def read(name: str, reports: list[Path], returncode: int, seconds: float) -> Level:
-    """The level's counts from its JUnit reports; broken if there is none, or they disagree with the exit status."""
+    """Read a level's JUnit reports. The level is broken if they are missing or contradict the exit status."""
     if not any(report.name == f"{name}.xml" for report in reports):
         return Level(name, broken=True, seconds=seconds)
     suites = [suite for report in reports for suite in ElementTree.parse(report).getroot().iter("testsuite")]
@@ -91,7 +91,7 @@ def slowest(suites: Iterable[ElementTree.Element]) -> tuple[tuple[str, float], .
 
 
 def main(suite: str, names: list[str]) -> int:
-    """Run the named levels; 0 if all passed."""
+    """Run the named levels, and return 0 if all passed."""
     with ThreadPoolExecutor() as pool:
         background = [pool.submit(run, suite, name.removesuffix("&"), True) for name in names if name.endswith("&")]
         levels = [run(suite, name) for name in names if not name.endswith("&")]

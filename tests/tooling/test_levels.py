@@ -18,7 +18,7 @@ def report(directory: Path, failures: int = 0) -> list[Path]:
     return [path]
 
 
-def test_a_level_counts_what_its_reports_do_and_names_the_slowest_first(tmp_path: Path) -> None:
+def test_level_reports_its_junit_counts_and_lists_the_slowest_test_first(tmp_path: Path) -> None:
     read = levels.read("level", report(tmp_path), 0, 12.0)
     assert (read.passed, read.failed, read.skipped, read.broken) == (2, 0, 1, False)
     assert [name for name, _ in read.slowest] == ["slow", "middling", "quick"]
@@ -34,7 +34,7 @@ def test_a_level_without_its_report_is_broken() -> None:
     assert levels.read("level", [], 0, 1.0).broken
 
 
-def test_processors_work_or_are_idle() -> None:
+def test_proc_stat_is_split_into_busy_and_idle_ticks() -> None:
     text = "cpu  100 5 50 800 40 3 2 1 7 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n"
     assert levels.processor_times(text) == (161, 840)
 

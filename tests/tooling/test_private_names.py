@@ -10,7 +10,7 @@ ROOT = Path(__file__).parents[2]
 
 
 def private_imports(source: str) -> Iterator[str]:
-    """import-linter knows modules alone, and ruff lets a package's modules import each other's private names."""
+    """Yield private imports. import-linter checks only modules, and ruff allows private imports within a package."""
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.Import | ast.ImportFrom):
             package = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""
@@ -28,7 +28,7 @@ def private_imports(source: str) -> Iterator[str]:
         ("from __future__ import annotations", []),
     ],
 )
-def test_what_counts_as_private(source: str, found: list[str]) -> None:
+def test_imports_with_a_leading_underscore_are_private_except_dunder_names(source: str, found: list[str]) -> None:
     assert list(private_imports(source)) == found
 
 

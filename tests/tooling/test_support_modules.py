@@ -7,7 +7,7 @@ ROOT = Path(__file__).parents[2]
 IMPORT_OF_A_TEST = re.compile(r"^ *(?:from|import) [\w., ]*\btest_\w+", re.MULTILINE)
 
 
-def test_what_tests_share_is_in_support_modules_and_not_in_other_tests() -> None:
+def test_no_module_imports_a_test_module() -> None:
     files = [file for directory in ("tests", "e2e") for file in (ROOT / directory).rglob("*.py")]
     assert files
     assert [(file.name, found) for file in files for found in IMPORT_OF_A_TEST.findall(file.read_text())] == []

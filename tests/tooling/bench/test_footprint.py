@@ -23,7 +23,7 @@ def test_the_policy_changes_only_the_waiting_time():
 
 
 @linux_only
-def test_proc_agrees_with_the_figures_that_the_process_has_of_itself():
+def test_figures_from_proc_match_the_resource_usage_of_the_process():
     before, found, after = os.times(), footprint.cpu_seconds(os.getpid()), os.times()
     assert before.user + before.system - 0.03 <= found <= after.user + after.system + 0.03
     filled = b"x" * 20 * limits.MIB

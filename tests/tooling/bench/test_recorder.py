@@ -25,13 +25,13 @@ def pieces(text: str, sizes: list[int]) -> Any:
 
 
 @given(objects=OBJECTS, sizes=st.lists(st.integers(1, 12), max_size=30), indent=st.sampled_from([None, 4]))
-def test_documents_come_out_whole_however_they_are_cut(
+def test_json_documents_are_parsed_regardless_of_chunk_boundaries(
     objects: list[dict[str, str]], sizes: list[int], indent: int | None
 ) -> None:
     text = "\n".join(json.dumps(one, indent=indent) for one in objects)
     assert list(documents(pieces(text, sizes))) == objects
 
 
-def test_a_document_is_given_as_soon_as_it_is_whole() -> None:
+def test_document_is_yielded_before_the_next_one_is_complete() -> None:
     stream = documents(pieces('{"a": 1}{"b"', [8, 4]))
     assert next(stream) == {"a": 1}

@@ -1,4 +1,4 @@
-"""The digest of what an image is made from."""
+"""The digest of an image's build inputs."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ def _digest(context: Path, **arguments: str) -> str:
     return digest(context, context / "Dockerfile", arguments)
 
 
-def test_sources_are_those_taken_from_the_context() -> None:
+def test_copied_sources_exclude_comments_and_other_build_stages() -> None:
     assert copied_sources(DOCKERFILE) == ["requirements.lock", "settings", "with space.txt", "source"]
 
 
-def test_a_source_with_a_variable_stands_for_the_whole_context() -> None:
+def test_source_with_a_variable_selects_the_entire_context() -> None:
     assert copied_sources("FROM x\nCOPY ${WHAT} /\n") == ["."]
 
 
@@ -63,7 +63,7 @@ def test_an_argument_changes_the_digest(context: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["other/c.py", "source/__pycache__/b.pyc", "source/a/b.pyc"])
-def test_what_is_not_built_in_leaves_the_digest(context: Path, name: str) -> None:
+def test_uncopied_files_and_bytecode_do_not_change_the_digest(context: Path, name: str) -> None:
     before = _digest(context)
     (context / name).parent.mkdir(exist_ok=True)
     (context / name).write_text("changed")

@@ -16,7 +16,7 @@ from e2e.cluster.images import full_names, reference
         ("registry.example:5000/a/b", "registry.example:5000/a/b:latest"),
     ],
 )
-def test_short_names_are_local_ones(name: str, full: str) -> None:
+def test_short_image_names_get_the_local_prefix_and_a_default_tag(name: str, full: str) -> None:
     assert reference(name) == full
 
 

@@ -10,8 +10,8 @@ from e2e.cluster.lifecycle import remove_directory
 
 
 @pytest.fixture
-def held(tmp_path: Path) -> Iterator[Path]:
-    """A directory that cannot be removed: something is mounted on it."""
+def mount_point(tmp_path: Path) -> Iterator[Path]:
+    """A directory that cannot be removed, because it is a mount point."""
     path = tmp_path / "state" / "held"
     path.mkdir(parents=True)
     subprocess.run(["mount", "-t", "tmpfs", "none", str(path)], check=True)
@@ -19,8 +19,8 @@ def held(tmp_path: Path) -> Iterator[Path]:
     subprocess.run(["umount", "--lazy", str(path)], check=False)
 
 
-def test_a_removal_that_stops_in_the_middle_leaves_what_says_whose_the_directory_is(held: Path) -> None:
-    state = held.parent
+def test_interrupted_removal_keeps_the_ownership_marker_and_can_be_retried(mount_point: Path) -> None:
+    state = mount_point.parent
     for name in ("a", "marker", "z"):
         (state / name).write_text(name)
     (state / "directory").mkdir()
@@ -30,6 +30,6 @@ def test_a_removal_that_stops_in_the_middle_leaves_what_says_whose_the_directory
         remove_directory(state, last="marker")
     assert (state / "marker").exists()
 
-    subprocess.run(["umount", str(held)], check=True)
+    subprocess.run(["umount", str(mount_point)], check=True)
     remove_directory(state, last="marker")
     assert not state.exists()

@@ -1,4 +1,4 @@
-"""What etcd holds, kept under a name and put back."""
+"""Saving and restoring named backups of etcd."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def etcd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "etcd" / "member"
 
 
-def test_what_is_put_back_is_what_was_kept_and_nothing_of_later(etcd: Path) -> None:
+def test_restore_discards_later_changes_and_can_be_repeated(etcd: Path) -> None:
     (etcd / "db").write_text("before")
     memory.save("a")
     (etcd / "db").write_text("after")
@@ -29,7 +29,7 @@ def test_what_is_put_back_is_what_was_kept_and_nothing_of_later(etcd: Path) -> N
     assert (etcd / "db").read_text() == "before", "what is kept stays kept"
 
 
-def test_keeping_again_replaces_what_was_kept(etcd: Path) -> None:
+def test_saving_under_the_same_name_replaces_the_backup(etcd: Path) -> None:
     (etcd / "db").write_text("one")
     memory.save("a")
     (etcd / "db").write_text("two")
@@ -39,12 +39,12 @@ def test_keeping_again_replaces_what_was_kept(etcd: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["", "..", "../etcd", "a/b", "-"])
-def test_a_name_is_a_word(etcd: Path, name: str) -> None:
+def test_invalid_backup_name_is_refused(etcd: Path, name: str) -> None:
     with pytest.raises(ClusterError, match="no name"):
         memory.save(name)
 
 
-def test_what_was_never_kept_is_an_error_and_changes_nothing(etcd: Path) -> None:
+def test_restoring_a_missing_backup_fails_and_changes_nothing(etcd: Path) -> None:
     (etcd / "db").write_text("now")
     with pytest.raises(ClusterError, match="nothing is kept as b"):
         memory.restore("b")

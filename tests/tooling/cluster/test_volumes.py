@@ -48,12 +48,12 @@ def test_selecting_finds_files_below_the_volume(tmp_path: Path, chunk: Path) -> 
     assert select(tmp_path, "gen-*/ledger/ledger_*") == [chunk]
 
 
-def test_selecting_nothing_is_an_error(tmp_path: Path, chunk: Path) -> None:
+def test_pattern_that_matches_no_file_is_an_error(tmp_path: Path, chunk: Path) -> None:
     with pytest.raises(ClusterError, match="no file"):
         select(tmp_path, "gen-1/*")
 
 
-def test_wiping_leaves_the_volume_itself(tmp_path: Path, chunk: Path) -> None:
+def test_wipe_empties_the_volume_and_keeps_its_directory(tmp_path: Path, chunk: Path) -> None:
     (tmp_path / "link").symlink_to("/")
     wipe(tmp_path)
     assert list(tmp_path.iterdir()) == []

@@ -13,5 +13,5 @@ from e2e.demo.manifests import image_values
         ("operator:1@sha256:ab", {"repository": "operator:1", "digest": "sha256:ab"}),
     ],
 )
-def test_an_image_has_a_tag_or_a_digest(image, values) -> None:
+def test_image_reference_is_split_into_repository_and_tag_or_digest(image, values) -> None:
     assert image_values(image) == values

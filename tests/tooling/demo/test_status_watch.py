@@ -52,7 +52,7 @@ def test_a_timeout_reports_the_last_status() -> None:
         following.until("it runs", _runs, within=0)
 
 
-def test_an_api_server_that_does_not_answer_is_asked_again() -> None:
+def test_failed_status_read_is_retried() -> None:
     found = follower(Page(), KubectlFailed("refused"), RUNNING).until("it runs", _runs, within=10)
     assert found.phase is Phase.RUNNING
 

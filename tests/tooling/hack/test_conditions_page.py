@@ -10,11 +10,11 @@ from hack import conditions_page
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "conditions.md"
 
 
-def test_the_page_is_as_the_tables_say() -> None:
+def test_conditions_page_is_up_to_date() -> None:
     assert PAGE.read_text() == conditions_page.page(), "run: make docs"
 
 
-def test_everything_is_on_it() -> None:
+def test_page_lists_every_phase_reason_and_condition() -> None:
     page = conditions_page.page()
     assert all(f"## Phase {phase.value}\n" in page for phase in Phase)
     assert all(f"| `{reason.value}` |" in page for reason in Reason)

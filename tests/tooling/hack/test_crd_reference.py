@@ -11,19 +11,19 @@ from pages import ROOT
 
 
 @pytest.mark.parametrize("name", crd_reference.pages())
-def test_the_page_is_what_the_models_say(name: str) -> None:
+def test_crd_reference_page_is_up_to_date(name: str) -> None:
     assert (ROOT / "docs/reference" / name).read_text() == crd_reference.pages()[name], "run: make docs"
 
 
 def page(properties: Schema, **spec: Any) -> str:
-    made = definition()
-    [version] = made["spec"]["versions"]
+    crd = definition()
+    [version] = crd["spec"]["versions"]
     schema = {"type": "object", "description": "Asked for.", "properties": properties, **spec}
     version["schema"]["openAPIV3Schema"]["properties"] = {"spec": schema, "status": {**schema, "properties": {}}}
-    return crd_reference.pages_of(made)["ccfnetwork-spec.md"]
+    return crd_reference.pages_of(crd)["ccfnetwork-spec.md"]
 
 
-def test_a_field_with_its_limits_and_its_default() -> None:
+def test_field_row_shows_its_default_and_validation() -> None:
     shown = page(
         {
             "nodes": {"type": "integer", "minimum": 1, "maximum": 9, "default": 3, "description": "How many | so."},
@@ -50,7 +50,7 @@ def test_the_spec_and_the_status_of_a_network_have_separate_pages():
     assert set(headings["ccfbackup.md"]) == {"spec", "status"}
 
 
-def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
+def test_objects_in_lists_and_maps_get_separate_tables() -> None:
     inner = {"type": "object", "properties": {"key": {"type": "string"}}}
     shown = page(
         {
@@ -67,7 +67,7 @@ def test_objects_in_lists_and_maps_have_tables_of_their_own() -> None:
     assert re.findall("^### (.*)$", shown, re.MULTILINE) == ["spec.members[]", "spec.named[][]"]
 
 
-def test_internal_fields_are_listed_apart():
+def test_internal_fields_are_listed_in_a_separate_section():
     public, _, internal = crd_reference.pages()["ccfnetwork-status.md"].partition("## Internal status fields")
     assert "| `phase` |" in public
     assert "`counters`" not in public
@@ -76,7 +76,7 @@ def test_internal_fields_are_listed_apart():
     assert "`status.phase`" not in internal
 
 
-def test_users_are_not_told_to_read_an_internal_field():
+def test_user_documentation_mentions_no_internal_status_field():
     [version] = definition()["spec"]["versions"]
     status = version["schema"]["openAPIV3Schema"]["properties"]["status"]
     internal = {path.replace("[]", "") for path, _ in crd_reference.internal_fields(status, "status")}

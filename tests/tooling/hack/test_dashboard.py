@@ -7,11 +7,11 @@ from hack import dashboard
 from pages import ROOT
 
 
-def test_the_chart_has_the_dashboard_that_is_generated() -> None:
+def test_dashboard_in_the_chart_is_up_to_date() -> None:
     assert (ROOT / "charts/ccf-operator/dashboard.json").read_text() == dashboard.page(), "run: make docs"
 
 
-def test_no_state_is_without_a_colour() -> None:
+def test_every_phase_verdict_and_step_has_a_colour() -> None:
     assert (set(dashboard.PHASES), set(dashboard.VERDICTS), set(dashboard.STEPS)) == (
         set(Phase),
         set(Verdict),

@@ -33,7 +33,7 @@ def test_an_invalid_image_keeps_the_previous_release(image, tmp_path, monkeypatc
     assert (tmp_path / "previous").exists()
 
 
-def test_the_default_image_is_the_charts() -> None:
+def test_default_image_repository_matches_the_charts() -> None:
     for chart in release.CHARTS:
         values = yaml.safe_load((chart / "values.yaml").read_text())
         assert values["image"]["repository"] == install_manifest.REPOSITORY

@@ -13,7 +13,7 @@ from hack import release
 from pages import ROOT
 
 
-def test_an_archive_depends_on_names_and_contents_alone() -> None:
+def test_archive_is_identical_regardless_of_the_order_of_its_files() -> None:
     one = release.archive({"b": b"2", "a": b"1"}, executable=frozenset({"a"}))
     assert one == release.archive({"a": b"1", "b": b"2"}, executable=frozenset({"a"}))
     with tarfile.open(fileobj=io.BytesIO(one)) as tar:

@@ -10,7 +10,7 @@ from hack import transition_diagram
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "runbooks" / "recovery-in-progress.md"
 
 
-def test_the_page_shows_the_table_as_it_is() -> None:
+def test_transition_diagram_in_the_runbook_is_up_to_date() -> None:
     text = PAGE.read_text()
     assert transition_diagram.refresh(text) == text, "run: make docs"
 
@@ -24,13 +24,13 @@ def test_every_step_has_its_arrow_and_its_row() -> None:
         assert any(row.startswith(cells) for row in table)
 
 
-def test_no_text_breaks_the_diagram_or_the_table() -> None:
-    # A colon ends what an arrow points to, a semicolon a statement; a bar ends a cell.
+def test_transition_texts_contain_no_mermaid_or_table_delimiters() -> None:
+    # In Mermaid, a colon ends an arrow's target and a semicolon ends a statement. In Markdown, a bar ends a cell.
     for step in TRANSITIONS:
         assert not set("|\n;:") & set(step.when + step.person)
 
 
-def test_only_what_is_between_the_marks_is_made_anew() -> None:
+def test_refresh_replaces_only_the_text_between_the_markers() -> None:
     page = f"before\n{transition_diagram.BEGIN}\nstale lines\n{transition_diagram.END}\nafter\n"
     fresh = transition_diagram.refresh(page)
     assert fresh.startswith("before\n")
@@ -38,7 +38,7 @@ def test_only_what_is_between_the_marks_is_made_anew() -> None:
     assert "stale lines" not in fresh
 
 
-def test_a_page_without_marks_is_refused() -> None:
+def test_page_without_markers_is_refused() -> None:
     with pytest.raises(ValueError, match="two lines"):
         transition_diagram.refresh("nothing here")
 

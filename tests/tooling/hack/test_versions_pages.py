@@ -17,7 +17,7 @@ PAGES = pytest.mark.parametrize(
 
 
 @PAGES
-def test_the_pages_are_as_the_tables_say(module: ModuleType, name: str, tmp_path: Path) -> None:
+def test_version_and_configuration_pages_are_up_to_date(module: ModuleType, name: str, tmp_path: Path) -> None:
     module.main([str(tmp_path / name)])
     assert (REFERENCE / name).read_text() == (tmp_path / name).read_text(), "run: make docs"
 

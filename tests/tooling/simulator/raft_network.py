@@ -1,4 +1,4 @@
-"""Many Rafts on a simulated network, all of it decided by one seed; what must always hold is checked at every step."""
+"""Raft nodes on a deterministic simulated network, which checks the invariants at every step."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def trusted(rows: Rows | None) -> Mapping[str, str] | None:
 
 
 class SimulatedPeer:
-    """A node around a Raft: signs, marks retired nodes, as a CCF node does."""
+    """Wraps a Raft instance. It writes signatures and marks retired nodes, as a CCF node does."""
 
     def __init__(self, network: Network, name: str, entries: Iterable[bytes] = ()) -> None:
         self.network = network
@@ -97,7 +97,7 @@ class SimulatedPeer:
         self.raft = Raft(
             name,
             self.log,
-            lambda to, message: network.carry(name, to, message),
+            lambda to, message: network.transmit(name, to, message),
             random=Random(f"{network.seed}/{name}"),
             now=network.now,
             message_timeout=HEARTBEAT,
@@ -177,22 +177,22 @@ class SimulatedPeer:
 
 
 @dataclass
-class Weather:
+class LinkQuality:
     loss: float = 0.0
-    delay: tuple[float, float] = (0.001, 0.01)  # random within: later messages overtake earlier ones
+    delay: tuple[float, float] = (0.001, 0.01)  # The range of the random delay, which can reorder messages.
 
 
 class Network:
-    """Time, nodes and messages. Any seed gives the same run again."""
+    """Simulates time, nodes and messages. The same seed always produces the same run."""
 
     def __init__(
-        self, seed: int = 1, weather: Weather | None = None, *, pre_votes: bool = False, keeps_unsigned: bool = False
+        self, seed: int = 1, links: LinkQuality | None = None, *, pre_votes: bool = False, keeps_unsigned: bool = False
     ) -> None:
         self.seed = seed
         self.pre_votes = pre_votes
         self.keeps_unsigned = keeps_unsigned
         self.random = Random(seed)
-        self.weather = weather or Weather()
+        self.links = links or LinkQuality()
         self.now = 0.0
         self.numbers = itertools.count()
         self.peers: dict[str, SimulatedPeer] = {}
@@ -200,14 +200,14 @@ class Network:
         self.cut: set[tuple[str, str]] = set()
         self.sent: list[tuple[float, str, str, Message]] = []
         self.leaders: dict[int, str] = {}
-        self.truth: list[str] = []  # digest of everything up to each committed seqno
+        self.committed_chain: list[str] = []  # digest of everything up to each committed seqno
         self._entries: dict[TxID, str] = {}
         self._in_flight: list[tuple[float, int, str, str, bytes]] = []
 
     # Nodes.
 
-    def found(self, name: str = "a") -> SimulatedPeer:
-        """The first node of a service."""
+    def start_first_node(self, name: str = "a") -> SimulatedPeer:
+        """Start the first node of a service."""
         peer = self.add(name)
         peer.raft.become_primary(2, self.now)
         peer.write(rows={name: {"address": f"{name}:1", "status": "Trusted"}})
@@ -218,15 +218,15 @@ class Network:
         return self.peers[name]
 
     def join(self, name: str) -> SimulatedPeer:
-        """A trusted joiner: its row is written by the primary, and it knows that it is trusted."""
+        """Add a trusted node: the primary writes its row, and the node starts as a backup."""
         self.primary().change(lambda rows: rows.update({name: {"address": f"{name}:1", "status": "Trusted"}}))
         peer = self.add(name)
         peer.raft.become_backup(self.now)
         return peer
 
     def service(self, *names: str) -> SimulatedPeer:
-        """A service of these nodes, all of them up to date; returns its primary."""
-        primary = self.found(names[0])
+        """Start a service with these nodes, wait until all have caught up, and return the primary."""
+        primary = self.start_first_node(names[0])
         self.run(0.5)
         for name in names[1:]:
             self.join(name)
@@ -281,35 +281,37 @@ class Network:
                 peer.step()
 
     def run_until(self, condition: Callable[[], bool], within: float) -> float:
-        """Seconds it took."""
+        """Run until the condition is true, and return the simulated seconds."""
         start = self.now
         while not condition():
             assert self.now - start < within, f"not within {within} s (seed {self.seed})"
             self.run(TICK)
         return self.now - start
 
-    def carry(self, sender: str, to: str, message: Message) -> None:
+    def transmit(self, sender: str, to: str, message: Message) -> None:
         self.sent.append((self.now, sender, to, message))
-        if self.random.random() < self.weather.loss:
+        if self.random.random() < self.links.loss:
             return
-        arrival = self.now + self.random.uniform(*self.weather.delay)
+        arrival = self.now + self.random.uniform(*self.links.delay)
         heapq.heappush(self._in_flight, (arrival, next(self.numbers), sender, to, encode(message)))
 
-    # What must always hold.
+    # Invariants.
 
     def elected(self, peer: SimulatedPeer, view: int) -> None:
         assert self.leaders.setdefault(view, peer.name) == peer.name, f"two leaders in view {view} (seed {self.seed})"
-        assert peer.log.chain[: len(self.truth)] == self.truth, f"{peer.name} leads without what is committed"
+        assert peer.log.chain[: len(self.committed_chain)] == self.committed_chain, (
+            f"{peer.name} leads without what is committed"
+        )
 
     def committed_by(self, peer: SimulatedPeer, txid: TxID) -> None:
         chain = peer.log.chain[: txid.seqno]
-        shared = min(len(chain), len(self.truth))
-        assert chain[:shared] == self.truth[:shared], f"{peer.name} commits something else (seed {self.seed})"
-        if len(chain) > len(self.truth):
-            self.truth = chain
+        shared = min(len(chain), len(self.committed_chain))
+        assert chain[:shared] == self.committed_chain[:shared], f"{peer.name} commits something else (seed {self.seed})"
+        if len(chain) > len(self.committed_chain):
+            self.committed_chain = chain
 
     def check(self, peer: SimulatedPeer) -> None:
-        """Logs match: an id stands for one entry after one history."""
+        """Check log matching: a TxID always identifies the same entry with the same history."""
         raft = peer.raft
         assert raft.last.seqno == peer.log.last
         assert raft.committed.seqno == peer.log.committed

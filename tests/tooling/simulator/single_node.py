@@ -42,7 +42,7 @@ VALIDITY = Validity(datetime.datetime.now(datetime.UTC) - datetime.timedelta(day
 
 
 class SingleNode:
-    """Answers requests and applies what they write, one entry each; signs when told to."""
+    """Handles requests, and applies the writes of each as one entry. It signs only when `sign` is called."""
 
     def __init__(self, members: list[GeneratedMember], *, threshold: int = 1, constitution: str = CONSTITUTION) -> None:
         self.state, self.build = "PartOfNetwork", Build()
@@ -73,7 +73,7 @@ class SingleNode:
         self.store = Store(self.secrets)
 
     def restart_in_recovery(self) -> str:
-        """Lose the process: only the ledger stays. A new service takes it up; returns the old service's certificate."""
+        """Discard everything but the ledger, and recover a new service from it. Return the old service certificate."""
         before = self.service_certificate
         entries, self.entries = self.entries, []
         self._begin_service()
@@ -90,7 +90,7 @@ class SingleNode:
         return before
 
     def read_private_ledger(self) -> None:
-        """What the node does once the shares were complete: read everything again, then open."""
+        """Replay the private ledger and open the service, as a node does after it has enough shares."""
         for version, secret in self.recovered.items():
             self.secrets.add(version, secret)
         for raw in self.entries:
@@ -143,7 +143,7 @@ class SingleNode:
         return self.post(messages.ballot(member, proposal_id, source, created_at=NOW))
 
     def passed(self, members: list[GeneratedMember], *actions: messages.Action) -> dict[str, Any]:
-        """Propose and vote yes until accepted; what the last answer said."""
+        """Propose, vote yes until the proposal is accepted, and return the last response."""
         answer: dict[str, Any] = body(self.propose(members[0], *actions))
         for member in members:
             if answer["proposalState"] != "Open":
@@ -167,7 +167,7 @@ class SingleNode:
     def endorsed_certificate(self, node_id: str) -> bytes | None:
         return self.store.begin().get(ENDORSED_CERTIFICATES, node_id.encode())
 
-    # What governance asks of the node.
+    # The hooks that governance calls.
 
     def has(self, behaviour: Behaviour) -> bool:
         return self.build.has(behaviour)

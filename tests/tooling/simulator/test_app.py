@@ -43,7 +43,7 @@ def test_without_an_application_there_is_no_endpoint(node: SingleNode) -> None:
     assert not app.is_write(node.store.begin(), _post("a", "1"))
 
 
-def test_the_journal_keeps_what_is_written_in_a_private_table(with_journal: SingleNode) -> None:
+def test_journal_stores_entries_in_a_private_table(with_journal: SingleNode) -> None:
     written = with_journal.request(_post("clé 1", "välue"))
     assert (written.status, body(written)) == (200, {"key": "clé 1"})
     read = with_journal.request(Request("GET", "/app/journal", "key=cl%C3%A9%201"))
@@ -52,13 +52,13 @@ def test_the_journal_keeps_what_is_written_in_a_private_table(with_journal: Sing
     assert error(with_journal.request(Request("GET", "/app/journal", "key=b"))) == (404, "ResourceNotFound")
 
 
-def test_writes_are_for_the_primary_and_reads_for_any_node(with_journal: SingleNode) -> None:
+def test_journal_post_is_classified_as_a_write_and_get_as_a_read(with_journal: SingleNode) -> None:
     tx = with_journal.store.begin()
     assert app.is_write(tx, _post("a", "1"))
     assert not app.is_write(tx, Request("GET", "/app/journal", "key=a"))
 
 
-def test_a_verb_that_is_not_served(with_journal: SingleNode) -> None:
+def test_unsupported_http_method_returns_405(with_journal: SingleNode) -> None:
     assert error(with_journal.request(Request("DELETE", "/app/journal"))) == (405, "UnsupportedHttpVerb")
 
 
@@ -69,7 +69,7 @@ def test_a_new_bundle_replaces_the_old(with_journal: SingleNode) -> None:
     assert error(with_journal.request(_post("a", "1"))) == (404, "ResourceNotFound")
 
 
-def test_an_exception_discards_what_was_written(node: SingleNode) -> None:
+def test_script_exception_discards_the_writes(node: SingleNode) -> None:
     source = """
       export function run (request) {
         ccf.kv["things"].set(ccf.strToBuf("a"), ccf.strToBuf("b"));
@@ -96,7 +96,7 @@ def test_an_application_writes_only_its_own_tables(node: SingleNode, table: str,
     assert error(node.request(Request("GET", "/app/thing/7"))) == (500, "InternalError")
 
 
-def test_bytes_and_status_of_an_answer(node: SingleNode) -> None:
+def test_script_sets_the_status_headers_and_binary_body_of_the_response(node: SingleNode) -> None:
     source = """
       export function run () {
         return { statusCode: 201, headers: { "X-Thing": 1 }, body: new Uint8Array([0, 255]).buffer };

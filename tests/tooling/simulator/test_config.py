@@ -20,7 +20,7 @@ def minimal(**command: Any) -> dict[str, Any]:
     }
 
 
-def test_the_defaults_are_those_of_ccf() -> None:
+def test_configuration_defaults_match_ccf() -> None:
     config = parse(json.dumps(minimal()))
     assert isinstance(config.command, StartCommand)
     assert config.command.service_validity_days == 1
@@ -40,14 +40,14 @@ def test_paths_are_relative_to_the_working_directory() -> None:
     assert config.ledger_directory == Path("/work/ledger")
 
 
-def test_join() -> None:
+def test_join_command_is_parsed_with_its_defaults() -> None:
     command = minimal(type="Join", join={"target_rpc_address": "pod.svc:8080"})
     join = parse(json.dumps(command)).command
     assert isinstance(join, JoinCommand)
     assert (str(join.target), join.retry_timeout, join.fetch_recent_snapshot) == ("pod.svc:8080", 1, True)
 
 
-def test_recover() -> None:
+def test_recover_command_is_parsed_with_its_defaults() -> None:
     command = minimal(type="Recover", recover={"previous_service_identity_file": "old.pem"})
     recover = parse(json.dumps(command)).command
     assert recover == RecoverCommand(Path("old.pem"), 1)
@@ -76,20 +76,20 @@ WRONG: dict[str, Callable[[dict[str, Any]], Any]] = {
 
 
 @pytest.mark.parametrize("wrong", WRONG)
-def test_what_does_not_fit_is_refused(wrong: str) -> None:
+def test_invalid_configuration_is_refused(wrong: str) -> None:
     config = minimal()
     WRONG[wrong](config)
     with pytest.raises(ConfigError):
         parse(json.dumps(config))
 
 
-def test_what_ccf_tolerates_is_tolerated() -> None:
+def test_unknown_keys_are_accepted_in_the_command_and_in_rpc_interfaces() -> None:
     config = minimal()
     config["command"]["of_another_version"] = {}
     config["network"]["rpc_interfaces"]["client"]["of_another_version"] = {}
     parse(json.dumps(config))
 
 
-def test_no_json_is_refused() -> None:
+def test_invalid_json_is_refused() -> None:
     with pytest.raises(ConfigError, match="parsing"):
         parse("{")

@@ -18,7 +18,7 @@ def _signed(payload: bytes = b"hello") -> bytes:
     return signed
 
 
-def test_a_message_of_the_published_tool() -> None:
+def test_message_signed_with_the_ccf_package_is_decoded_and_verified() -> None:
     message = cose.decode(_signed())
     assert (message.kid, message.type, message.created_at, message.proposal_id, message.payload) == (
         MEMBER.member_id,
@@ -35,7 +35,7 @@ ORIGINAL = _signed()
 
 
 @given(at=st.integers(0, len(ORIGINAL) - 1), bit=st.integers(0, 7))
-def test_no_altered_bit_passes(at: int, bit: int) -> None:
+def test_bit_flip_in_the_signed_content_or_signature_fails_verification(at: int, bit: int) -> None:
     raw = bytearray(ORIGINAL)
     raw[at] ^= 1 << bit
     try:
@@ -67,7 +67,7 @@ def test_no_altered_bit_passes(at: int, bit: int) -> None:
         (b"\x81" * 200, "outer array"),
     ],
 )
-def test_what_is_no_such_message(raw: bytes, reason: str) -> None:
+def test_malformed_message_is_refused_with_the_reason(raw: bytes, reason: str) -> None:
     with pytest.raises(cose.Malformed, match=reason):
         cose.decode(raw)
 
@@ -80,5 +80,5 @@ _VALUES = st.recursive(
 
 
 @given(value=_VALUES)
-def test_decodes_what_a_published_encoder_writes(value: object) -> None:
+def test_cbor_decoder_reads_the_output_of_cbor2(value: object) -> None:
     assert cbor.decode(cbor2.dumps(value)) == value

@@ -39,7 +39,7 @@ def _data(tag: str) -> messages.Action:
 
 
 def _shape(value: Any) -> Any:
-    """Keys and types; ids and numbers of things stand for themselves no more."""
+    """Reduce a value to its keys and types, ignoring specific IDs and the length of lists."""
     if isinstance(value, dict):
         return {"<id>" if len(key) == 64 else key: _shape(one) for key, one in value.items()}
     if isinstance(value, list):
@@ -67,7 +67,7 @@ def test_members_become_active_by_acknowledging_the_signed_root(node: SingleNode
     assert node.read(MEMBER_ACKS, MEMBERS[0].member_id.encode())["cose_sign1_req"]
 
 
-def test_a_service_opens_as_recorded(node: SingleNode) -> None:
+def test_responses_while_opening_a_service_match_the_real_ccf_recordings(node: SingleNode) -> None:
     node.activate(*MEMBERS)
     action = messages.transition_service_to_open(node.service_certificate)
     created = node.propose(MEMBERS[0], action)
@@ -84,7 +84,7 @@ def test_a_service_opens_as_recorded(node: SingleNode) -> None:
     "path",
     ["/gov/service/info", "/gov/service/members", "/gov/members/proposals", "/gov/recovery/encrypted-shares/"],
 )
-def test_what_anyone_may_read_has_the_recorded_shape(path: str) -> None:
+def test_public_endpoints_return_the_recorded_response_shape(path: str) -> None:
     open_node = SingleNode(MEMBERS)
     open_node.opened(MEMBERS)
     recorded = _recorded("service Open, three nodes", path)[0]
@@ -104,14 +104,14 @@ def test_the_default_rule_is_a_strict_majority_of_the_members(open_node: SingleN
     assert last["finalVotes"] == {m.member_id: True for m in (MEMBERS[0], OPERATOR, MEMBERS[1])}
 
 
-def test_noes_reject(open_node: SingleNode) -> None:
+def test_majority_of_no_votes_rejects_a_proposal(open_node: SingleNode) -> None:
     proposal_id = body(open_node.propose(MEMBERS[0], _data("a")))["proposalId"]
     open_node.vote(MEMBERS[1], proposal_id, messages.NO)
     assert body(open_node.vote(MEMBERS[2], proposal_id, messages.NO))["proposalState"] == "Rejected"
     assert body(open_node.get(f"/gov/service/members/{MEMBERS[0].member_id}"))["memberData"] is None
 
 
-def test_a_ballot_is_a_script_that_may_fail(open_node: SingleNode) -> None:
+def test_ballot_that_throws_is_reported_and_does_not_block_the_proposal(open_node: SingleNode) -> None:
     proposal_id = body(open_node.propose(MEMBERS[0], _data("a")))["proposalId"]
     open_node.vote(MEMBERS[2], proposal_id, "export function vote () { throw new Error('not sure') }")
     for member in MEMBERS[:2]:
@@ -146,7 +146,7 @@ def test_a_ballot_cannot_write(open_node: SingleNode) -> None:
     assert len(body(open_node.get("/gov/service/members"))["value"]) == 4
 
 
-def test_an_operator_alone_trusts_and_removes_nodes(open_node: SingleNode) -> None:
+def test_operator_member_trusts_and_removes_nodes_without_a_vote(open_node: SingleNode) -> None:
     key = KeyPair.generate()
     open_node.add_pending_node(key.fingerprint, signing_request(key, "CN=CCF Node", ("dNSName:n1.example",)))
     trust = messages.transition_node_to_trusted(key.fingerprint, messages.certificate_time(NOW), 30)
@@ -159,7 +159,7 @@ def test_an_operator_alone_trusts_and_removes_nodes(open_node: SingleNode) -> No
     assert body(open_node.propose(OPERATOR, _data("a")))["proposalState"] == "Open"
 
 
-def test_a_failing_apply_leaves_nothing(open_node: SingleNode) -> None:
+def test_failed_apply_writes_nothing(open_node: SingleNode) -> None:
     before = open_node.store.current
     unknown = messages.transition_node_to_trusted("ab" * 32, messages.certificate_time(NOW), 30)
     refused = open_node.propose(OPERATOR, unknown)
@@ -173,7 +173,7 @@ def test_a_failing_apply_leaves_nothing(open_node: SingleNode) -> None:
     assert error(open_node.propose(OPERATOR, too_long)) == (500, "InternalError")
 
 
-def test_a_resolved_proposal_removes_the_others_that_are_resolved(open_node: SingleNode) -> None:
+def test_resolving_a_proposal_removes_earlier_resolved_proposals(open_node: SingleNode) -> None:
     first = open_node.passed(MEMBERS, _data("a"))["proposalId"]
     still_open = body(open_node.propose(MEMBERS[0], _data("b")))["proposalId"]
     second = open_node.passed(MEMBERS, _data("c"))["proposalId"]
@@ -182,7 +182,7 @@ def test_a_resolved_proposal_removes_the_others_that_are_resolved(open_node: Sin
     assert listed == {still_open: "Open", second: "Accepted"}
 
 
-def test_proposals_and_ballots_can_be_read_back(open_node: SingleNode) -> None:
+def test_submitted_actions_and_ballots_can_be_retrieved(open_node: SingleNode) -> None:
     proposal_id = body(open_node.propose(MEMBERS[0], _data("a")))["proposalId"]
     open_node.vote(MEMBERS[0], proposal_id)
     assert body(open_node.get(f"/gov/members/proposals/{proposal_id}/actions")) == {"actions": [_data("a")]}
@@ -201,14 +201,14 @@ def test_only_the_proposer_withdraws(open_node: SingleNode) -> None:
     assert open_node.post(messages.withdrawal(MEMBERS[0], "ab" * 32, created_at=NOW)).status == 204
 
 
-def test_voting_twice(open_node: SingleNode) -> None:
+def test_repeated_ballot_is_accepted_but_a_changed_ballot_is_refused(open_node: SingleNode) -> None:
     proposal_id = body(open_node.propose(MEMBERS[0], _data("a")))["proposalId"]
     first = open_node.vote(MEMBERS[0], proposal_id)
     assert body(open_node.vote(MEMBERS[0], proposal_id)) == body(first)
     assert error(open_node.vote(MEMBERS[0], proposal_id, messages.NO)) == (400, "VoteAlreadyExists")
 
 
-def test_the_same_message_again_is_a_replay_and_an_old_one_too_old(open_node: SingleNode) -> None:
+def test_replayed_proposal_or_out_of_range_timestamp_is_refused(open_node: SingleNode) -> None:
     message = messages.proposal(MEMBERS[0], [_data("a")], created_at=NOW + 10)
     first = body(open_node.post(message))["proposalId"]
     replay = open_node.post(message)
@@ -231,7 +231,7 @@ def _reason(response: Any) -> str:
     return str(body(response)["error"]["details"][0]["message"])
 
 
-def test_who_may_not_speak(node: SingleNode) -> None:
+def test_unauthenticated_or_malformed_proposal_is_refused(node: SingleNode) -> None:
     action = _data("a")
     assert _reason(node.propose(MEMBERS[0], action)) == "Signer is not an ACTIVE member"
     node.activate(MEMBERS[0])
@@ -252,7 +252,7 @@ def test_who_may_not_speak(node: SingleNode) -> None:
     assert body(garbage)["error"]["message"] == "Failed to parse COSE_Sign1 outer array"
 
 
-def test_a_member_cannot_speak_for_another(open_node: SingleNode) -> None:
+def test_member_cannot_vote_or_acknowledge_for_another_member(open_node: SingleNode) -> None:
     proposal_id = body(open_node.propose(MEMBERS[0], _data("a")))["proposalId"]
     own = messages.ballot(MEMBERS[0], proposal_id, messages.YES, created_at=NOW)
     forged = dataclasses.replace(own, path=own.path.replace(MEMBERS[0].member_id, MEMBERS[1].member_id))
@@ -262,7 +262,7 @@ def test_a_member_cannot_speak_for_another(open_node: SingleNode) -> None:
     assert error(open_node.post(forged)) == (400, "InvalidAuthenticationInfo")
 
 
-def test_messages_of_the_published_tool_are_taken(node: SingleNode) -> None:
+def test_message_signed_with_the_ccf_package_is_accepted(node: SingleNode) -> None:
     member = MEMBERS[0]
     header = {"ccf.gov.msg.type": "state_digest", "ccf.gov.msg.created_at": NOW}
     signed = ccf.cose.create_cose_sign1(b"{}", member.key_pem, member.certificate_pem, header)
@@ -278,7 +278,7 @@ def test_the_api_version_is_mandatory(node: SingleNode, query: str, code: str) -
     assert error(node.get("/gov/service/info", query)) == (400, code)
 
 
-def test_unknown_paths_and_verbs(node: SingleNode) -> None:
+def test_unknown_paths_and_methods_return_the_errors_of_ccf(node: SingleNode) -> None:
     recorded = next(r for r in RECORDINGS if "/gov/service/transition" in r["path"])
     answer = node.get("/gov/service/transition")
     assert (answer.status, body(answer)) == (recorded["answer"]["status"], recorded["answer"]["body"])
@@ -287,13 +287,13 @@ def test_unknown_paths_and_verbs(node: SingleNode) -> None:
     assert error(node.get("/gov/members/proposals/nonsense")) == (400, "InvalidResourceName")
 
 
-def test_reading_a_transactions_fate(node: SingleNode) -> None:
+def test_transaction_endpoints_report_the_status_and_the_commit_point(node: SingleNode) -> None:
     assert body(node.get("/gov/service/transactions/2.1")) == {"status": "Committed", "transactionId": "2.1"}
     assert body(node.get("/gov/service/transactions/commit"))["transactionId"] == "2.2"
     assert error(node.get("/gov/service/transactions/x")) == (400, "InvalidQueryParameterValue")
 
 
-def test_the_constitution_as_it_was_set(node: SingleNode) -> None:
+def test_constitution_endpoint_returns_the_configured_script(node: SingleNode) -> None:
     answer = node.get("/gov/service/constitution")
     assert (answer.body.decode(), answer.headers["content-type"]) == (CONSTITUTION, "text/javascript")
 
@@ -307,7 +307,7 @@ def test_a_member_added_later_gets_a_share_when_it_acknowledges(open_node: Singl
     assert body(open_node.get(share))["memberId"] == newcomer.member_id
 
 
-def test_the_service_certificate_is_renewed_with_the_same_key(open_node: SingleNode) -> None:
+def test_service_certificate_is_renewed_unless_the_validity_is_too_long(open_node: SingleNode) -> None:
     before = open_node.read(SERVICE_INFO)["cert"]
     open_node.passed(MEMBERS, messages.set_service_certificate_validity(messages.certificate_time(NOW), 10))
     assert open_node.read(SERVICE_INFO)["cert"] != before
@@ -318,14 +318,14 @@ def test_the_service_certificate_is_renewed_with_the_same_key(open_node: SingleN
     assert body(open_node.get(f"/gov/members/proposals/{proposal_id}"))["proposalState"] == "Open"
 
 
-def test_effects_are_asked_of_the_node(open_node: SingleNode) -> None:
+def test_trigger_actions_request_a_snapshot_and_a_chunk_from_the_node(open_node: SingleNode) -> None:
     open_node.triggered.clear()
     answer = open_node.propose(OPERATOR, messages.trigger_snapshot(), messages.trigger_ledger_chunk())
     assert body(answer)["proposalState"] == "Accepted"
     assert open_node.triggered == ["snapshot", "chunk"]
 
 
-def _generated(members: list[GeneratedMember]) -> set[str]:
+def _member_ids(members: list[GeneratedMember]) -> set[str]:
     return {member.member_id for member in members}
 
 
@@ -345,7 +345,7 @@ def test_opening_needs_the_right_identity_and_enough_active_members() -> None:
     node.activate(MEMBERS[2])
     assert body(node.vote(MEMBERS[1], early))["proposalState"] == "Accepted"
     shown = {share for share in node.read("public:ccf.internal.recovery_shares")["encrypted_shares"]}
-    assert shown == _generated(MEMBERS)
+    assert shown == _member_ids(MEMBERS)
 
 
 def test_from_7_0_7_on_shares_are_not_refreshed_while_the_service_recovers(open_node: SingleNode) -> None:

@@ -1,4 +1,4 @@
-"""The HTTP server over real sockets, asked by httpx."""
+"""The HTTP server on real sockets, with httpx as the client."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ Serve = Callable[[Handler], Awaitable[str]]
 
 @pytest.fixture
 async def serve() -> AsyncIterator[Serve]:
-    """Serves with a handler; gives the base URL."""
+    """A function that starts a server with a handler, and returns its base URL."""
     servers: list[asyncio.Server] = []
 
     async def start(handler: Handler) -> str:
@@ -36,14 +36,14 @@ async def echo(request: Request) -> Response:
     return Response.json({"method": request.method, "path": request.path, "query": request.query})
 
 
-async def test_requests_follow_each_other_on_one_connection(serve: Serve) -> None:
+async def test_consecutive_requests_of_one_client_get_their_responses(serve: Serve) -> None:
     url = await serve(echo)
     async with httpx.AsyncClient(trust_env=False) as client:
         for path in ("/a?x=1", "/b"):
             assert (await client.get(url + path)).json()["path"] == path.partition("?")[0]
 
 
-async def test_a_body_is_read_whole(serve: Serve) -> None:
+async def test_handler_receives_the_complete_request_body(serve: Serve) -> None:
     async def body(request: Request) -> Response:
         return Response(200, request.body)
 
@@ -52,7 +52,7 @@ async def test_a_body_is_read_whole(serve: Serve) -> None:
         assert (await client.post(url, content=b"x" * 99)).content == b"x" * 99
 
 
-async def test_a_body_that_is_too_large_ends_the_session(serve: Serve) -> None:
+async def test_oversized_body_returns_413_and_closes_the_connection(serve: Serve) -> None:
     url = await serve(echo)
     async with httpx.AsyncClient(trust_env=False) as client:
         answer = await client.post(url, content=b"x" * 101)
@@ -60,7 +60,7 @@ async def test_a_body_that_is_too_large_ends_the_session(serve: Serve) -> None:
 
 
 @pytest.mark.parametrize("status", [200, 204, 503])
-async def test_empty_answers(serve: Serve, status: int) -> None:
+async def test_response_without_a_body_is_delivered_with_its_status(serve: Serve, status: int) -> None:
     async def empty(_: Request) -> Response:
         return Response(status)
 
@@ -78,7 +78,7 @@ async def test_head_has_no_body(serve: Serve) -> None:
         assert (await client.get(url)).status_code == 200
 
 
-async def test_a_node_asks_another(serve: Serve) -> None:
+async def test_client_sends_a_request_and_parses_the_response(serve: Serve) -> None:
     url = httpx.URL(await serve(echo))
     reader, writer = await asyncio.open_connection(url.host, url.port)
     answer = await http1.ask(reader, writer, Request("POST", "/node/join?x=y", {}, b"{}"))
@@ -87,7 +87,7 @@ async def test_a_node_asks_another(serve: Serve) -> None:
     assert b'"query": "x=y"' in answer.body
 
 
-async def test_an_answer_that_does_not_come_is_a_connection_error() -> None:
+async def test_connection_closed_before_the_response_raises_connection_error() -> None:
     async def hang_up(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.close()
 

@@ -19,13 +19,13 @@ def loaded(pem: str) -> x509.Certificate:
     return x509.load_pem_x509_certificate(pem.encode())
 
 
-def test_a_node_is_called_by_its_key() -> None:
+def test_node_id_is_the_sha256_of_its_public_key() -> None:
     key = KeyPair.generate()
     certificate = identity.self_signed(key, "CN=CCF Node", ("dNSName:pod.svc",), VALIDITY)
     assert key.fingerprint == hashlib.sha256(identity.certificate_key(certificate)).hexdigest()
 
 
-def test_names_are_taken_into_the_certificates() -> None:
+def test_certificates_include_the_subject_alternative_names() -> None:
     key = KeyPair.generate()
     service = KeyPair.generate()
     root = identity.service_certificate(service, "CN=CCF Service", VALIDITY)
@@ -54,7 +54,7 @@ def test_the_last_second_is_not_part_of_the_validity() -> None:
     assert certificate.not_valid_after_utc == NOW + datetime.timedelta(days=30) - datetime.timedelta(seconds=1)
 
 
-def test_a_validity_is_read_back() -> None:
+def test_validity_is_read_from_a_certificate() -> None:
     pem = identity.self_signed(KeyPair.generate(), "CN=CCF Node", (), VALIDITY)
     assert Validity.of(pem) == VALIDITY
 
@@ -63,14 +63,14 @@ def test_a_validity_is_read_back() -> None:
     "text",
     ["300101000000Z", "20300101000000Z", "2030-01-01 00:00:00", "2030-01-01 01:00:00+01:00", "2030-01-01T00:00:00Z"],
 )
-def test_the_forms_of_valid_from(text: str) -> None:
+def test_valid_from_accepts_asn1_and_iso_formats(text: str) -> None:
     assert Validity.parse(text, 30) == VALIDITY
 
 
-def test_another_form_is_refused() -> None:
+def test_invalid_valid_from_is_refused() -> None:
     with pytest.raises(ValueError, match="not a time"):
         Validity.parse("tomorrow", 1)
 
 
-def test_keys_are_of_the_configured_curve() -> None:
+def test_keys_use_the_configured_curve() -> None:
     assert isinstance(KeyPair.generate("Secp256R1").private.curve, ec.SECP256R1)

@@ -13,7 +13,7 @@ from simulator.versions import DEFAULT, Version
 
 @pytest.fixture
 def built(monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
-    """What the cluster's program was told to build; nothing is."""
+    """Records the image build commands instead of running them."""
     commands: list[list[str]] = []
 
     def run(command: list[str]) -> str:
@@ -25,7 +25,7 @@ def built(monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
     return commands
 
 
-def test_an_image_for_the_cluster_is_named_by_the_version_it_plays(built: list[list[str]]) -> None:
+def test_simulator_image_is_tagged_with_its_ccf_version(built: list[list[str]]) -> None:
     assert environment.simulator_image("7.0.22") == "docker.io/local/ccf-simulator:7.0.22"
     [[name, *_, option, argument]] = built
     assert (name, option, argument) == ("ccf-simulator:7.0.22", "--build-arg", "CCF_VERSION=7.0.22")
@@ -48,7 +48,7 @@ def test_without_a_version_the_image_is_the_default_one(built: list[list[str]], 
         ("ccf-simulator:7.0.13", "7.0.22", "7.0.13"),
     ],
 )
-def test_a_pod_of_the_tests_plays_what_its_image_says_or_what_was_asked_for(
+def test_simulated_version_comes_from_the_image_tag_or_else_the_environment(
     image: str, asked: str | None, played: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv("CCF_VERSION", raising=False)
@@ -57,7 +57,7 @@ def test_a_pod_of_the_tests_plays_what_its_image_says_or_what_was_asked_for(
     assert program(image).version == Version.parse(played)
 
 
-def test_the_program_of_an_image_says_its_version() -> None:
+def test_command_of_an_image_prints_its_version() -> None:
     asked = command("ccf-simulator:7.0.13", "--version")
-    said = subprocess.run(asked, env={}, capture_output=True, text=True, check=True)
-    assert "ccf-7.0.13\n" in said.stdout
+    result = subprocess.run(asked, env={}, capture_output=True, text=True, check=True)
+    assert "ccf-7.0.13\n" in result.stdout

@@ -17,12 +17,12 @@ TABLE = "public:ccf.gov.things"
 
 
 def _run(source: str, tx: Tx | None = None, access: Access = Access.GOVERNANCE_WRITE) -> Any:
-    script = Script(tx or Store(LedgerSecrets()).begin(), access, _nowhere)
+    script = Script(tx or Store(LedgerSecrets()).begin(), access, _discard_log)
     script.load(source)
     return script.call("run")
 
 
-def _nowhere(_: str) -> None:
+def _discard_log(_: str) -> None:
     pass
 
 
@@ -59,7 +59,7 @@ def test_a_table_behaves_like_a_map_of_buffers() -> None:
         ("undefined.x", "TypeError: "),
     ],
 )
-def test_wrong_use_throws_in_the_script(expression: str, reason: str) -> None:
+def test_invalid_api_call_throws_an_error_that_the_script_can_catch(expression: str, reason: str) -> None:
     with pytest.raises(ScriptError) as caught:
         _run(f"export function run () {{ return {expression} }}")
     assert caught.value.reason.startswith(reason)
@@ -67,7 +67,7 @@ def test_wrong_use_throws_in_the_script(expression: str, reason: str) -> None:
     assert _run(f"export function run () {{ try {{ {expression} }} catch (e) {{ return true }} }}") is True
 
 
-def test_every_byte_reaches_a_script_and_comes_back() -> None:
+def test_all_byte_values_round_trip_through_a_script() -> None:
     tx, long = Store(LedgerSecrets()).begin(), bytes(range(256)) * 40
     tx.put(TABLE, b"from", long)
     source = f"""
@@ -79,7 +79,7 @@ def test_every_byte_reaches_a_script_and_comes_back() -> None:
     assert tx.get(TABLE, b"to") == long[::-1]
 
 
-def test_a_digest_is_its_bytes() -> None:
+def test_crypto_digest_returns_the_sha256_bytes() -> None:
     source = 'export function run () { return [...new Uint8Array(ccf.crypto.digest("SHA-256", ccf.strToBuf("abc")))] }'
     assert bytes(_run(source)) == hashlib.sha256(b"abc").digest()
 
@@ -96,13 +96,13 @@ def test_an_rsa_key_converts_to_a_jwk_and_back() -> None:
         _run('export function run () { return ccf.crypto.pubRsaPemToJwk("not a key") }')
 
 
-def test_what_does_not_evaluate_or_export() -> None:
+def test_invalid_script_or_missing_export_raises_script_error() -> None:
     for source in ("export function run( {", "throw new Error('at once')", "export function other () {}"):
         with pytest.raises(ScriptError):
             _run(source)
 
 
-def test_what_throws_while_it_evaluates() -> None:
+def test_exception_during_module_evaluation_is_reported() -> None:
     with pytest.raises(ScriptError, match="Error: early"):
         _run("throw new Error('early'); export function run () {}")
 
@@ -130,5 +130,5 @@ def test_console_goes_to_the_log() -> None:
         (Access.APPLICATION_WRITE, "ccf.internal.x", ""),
     ],
 )
-def test_who_may_touch_which_table(access: Access, table: str, granted: str) -> None:
+def test_table_permissions_depend_on_the_context_and_the_table_name(access: Access, table: str, granted: str) -> None:
     assert permission(access, table) == granted

@@ -45,7 +45,7 @@ def test_a_transaction_sees_its_own_writes_and_nothing_later() -> None:
     assert tx.version_of(T, b"b") == 1
 
 
-def test_removing_what_is_not_there_writes_nothing() -> None:
+def test_removing_a_missing_key_writes_nothing() -> None:
     store = store_with_secret()
     tx = store.begin()
     tx.put(T, b"own", b"1")
@@ -55,7 +55,7 @@ def test_removing_what_is_not_there_writes_nothing() -> None:
     assert store.prepare(tx.writes, 2).raw == store.prepare({}, 2).raw
 
 
-def test_writes_to_what_was_read_conflict() -> None:
+def test_concurrent_write_conflicts_with_a_transaction_that_read_the_key() -> None:
     store = store_with_secret()
     write(store, {T: {b"a": b"1"}})
     reader, lister, missing, other = (store.begin() for _ in range(4))
@@ -81,7 +81,7 @@ def test_a_conflict_is_seen_even_when_the_removed_row_is_compacted() -> None:
         reader.get(T, b"a")
 
 
-def test_committed_reads_lag_behind() -> None:
+def test_committed_read_does_not_see_uncommitted_writes() -> None:
     store = store_with_secret()
     write(store, {T: {b"a": b"1"}})
     store.compact(1)
@@ -143,7 +143,7 @@ def test_a_damaged_entry_changes_nothing() -> None:
     assert (other.current, other.tree.root(), rows(other)) == (TxID(0, 0), root, {})
 
 
-def test_a_signature_transaction_writes_nothing_else() -> None:
+def test_signature_transaction_with_other_writes_is_refused() -> None:
     store = store_with_secret()
     entry = store.prepare({"public:ccf.internal.signatures": {bytes(8): b"{}"}, T: {b"a": b"1"}}, 2)
     with pytest.raises(MalformedEntry, match="also writes"):
@@ -176,7 +176,7 @@ def test_private_writes_are_merged_once_the_secret_is_known() -> None:
     assert dict(recovered.begin().items("private")) == {b"a": b"2", b"b": b"1"}
 
 
-def test_private_data_is_not_in_the_clear() -> None:
+def test_private_data_is_encrypted_in_the_entry() -> None:
     raw = write(store_with_secret(), {"private": {b"name": b"plain words"}})
     assert b"plain words" not in raw
     assert b"private" not in raw
@@ -209,7 +209,7 @@ steps = st.one_of(
 
 @settings(max_examples=60, deadline=None)
 @given(st.lists(steps, max_size=20))
-def test_the_store_is_its_history_replayed(script: list[tuple[str, object]]) -> None:
+def test_store_matches_a_model_under_random_writes_rollbacks_and_compactions(script: list[tuple[str, object]]) -> None:
     store = store_with_secret()
     history: list[dict[bytes, bytes]] = [{}]
     compacted = 0

@@ -1,4 +1,4 @@
-"""The ledger directory through the lives of a node: start, crash, recovery, join, damage."""
+"""The ledger directory during a start, a crash, a recovery and a join, and with damaged files."""
 
 import shutil
 import time
@@ -26,8 +26,8 @@ def real_entries(ledger: Path) -> list[bytes]:
     return [raw for path in paths for raw in entries_of(path)]
 
 
-def busy_node(directory: Path) -> WritingNode:
-    """1..15: three small chunks committed (1-5, 6-10, 11-15 by flag), then 16..19 open, signed at 18."""
+def node_with_chunks(directory: Path) -> WritingNode:
+    """Return a node with committed chunks 1-5, 6-10 and 11-15, and an open chunk 16-19 that is signed at 18."""
     node = WritingNode.started(directory)
     node.write(journal("before"))
     node.write({"public:app": {b"k": b"1"}})
@@ -56,7 +56,7 @@ def recover(ledger: LedgerDirectory) -> tuple[RecoveredPoint, WritingNode]:
 
 
 @pytest.mark.parametrize("source", ["damaged/intact", "lagging/n0", "divergent/n1"])
-def test_real_files_are_written_again_byte_for_byte(source: str, tmp_path: Path) -> None:
+def test_real_ledger_files_are_reproduced_byte_for_byte(source: str, tmp_path: Path) -> None:
     original = LEDGERS / source / "ledger"
     ledger, store = LedgerDirectory(tmp_path / "ledger"), Store(LedgerSecrets())
     for raw in real_entries(original):
@@ -68,9 +68,9 @@ def test_real_files_are_written_again_byte_for_byte(source: str, tmp_path: Path)
         assert (tmp_path / "ledger" / path.name).read_bytes() == path.read_bytes()
 
 
-def test_chunks_end_at_signatures_and_are_named_when_committed(tmp_path: Path) -> None:
+def test_chunks_end_at_signatures_and_are_renamed_when_committed(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    node = busy_node(directory)
+    node = node_with_chunks(directory)
     assert names(directory) == [
         "ledger_1-5.committed",
         "ledger_11-15.committed",
@@ -94,7 +94,7 @@ def test_a_chunk_ends_at_the_first_signature_past_its_size(tmp_path: Path) -> No
 
 
 def test_every_entry_can_be_read_from_open_and_committed_files(tmp_path: Path) -> None:
-    node = busy_node(tmp_path / "ledger")
+    node = node_with_chunks(tmp_path / "ledger")
     everything = list(split_entries(node.ledger.read_range(1, 1000)))
     assert len(everything) == 19
     assert [node.ledger.read(seqno) for seqno in range(1, 20)] == everything
@@ -103,16 +103,16 @@ def test_every_entry_can_be_read_from_open_and_committed_files(tmp_path: Path) -
             node.ledger.read(missing)
 
 
-def test_a_signature_is_in_the_file_without_closing(tmp_path: Path) -> None:
-    node = busy_node(tmp_path / "ledger")
+def test_signature_is_flushed_before_the_file_is_closed(tmp_path: Path) -> None:
+    node = node_with_chunks(tmp_path / "ledger")
     copy = tmp_path / "copy"
     shutil.copytree(tmp_path / "ledger", copy)
     assert LedgerDirectory(copy).last >= 18
     assert node.ledger.last == 19
 
 
-def test_only_what_is_not_committed_can_be_cut(tmp_path: Path) -> None:
-    node = busy_node(tmp_path / "ledger")
+def test_only_uncommitted_entries_can_be_truncated(tmp_path: Path) -> None:
+    node = node_with_chunks(tmp_path / "ledger")
     node.ledger.truncate(14)
     assert node.ledger.last == 19
     node.ledger.truncate(17)
@@ -121,7 +121,7 @@ def test_only_what_is_not_committed_can_be_cut(tmp_path: Path) -> None:
     assert (node.ledger.last, "ledger_16" in names(tmp_path / "ledger")) == (15, False)
 
 
-def test_a_cut_completed_chunk_can_be_written_again(tmp_path: Path) -> None:
+def test_completed_chunk_accepts_new_entries_after_truncation(tmp_path: Path) -> None:
     node = WritingNode.started(tmp_path / "ledger")
     node.write(journal("kept"))
     node.sign()
@@ -140,8 +140,8 @@ def test_a_cut_completed_chunk_can_be_written_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("left", [1, 7, 8, 9, 300])
-def test_a_torn_tail_is_cut_at_the_last_whole_entry(left: int, tmp_path: Path) -> None:
-    node = busy_node(tmp_path / "ledger")
+def test_torn_tail_is_truncated_to_the_last_complete_entry(left: int, tmp_path: Path) -> None:
+    node = node_with_chunks(tmp_path / "ledger")
     node.ledger.close()
     tail = tmp_path / "ledger" / "ledger_16"
     whole = tail.read_bytes()
@@ -151,17 +151,17 @@ def test_a_torn_tail_is_cut_at_the_last_whole_entry(left: int, tmp_path: Path) -
     assert tail.stat().st_size == 8 + sizes[0] + sizes[1]
 
 
-def test_a_tail_without_a_whole_entry_is_removed(tmp_path: Path) -> None:
-    busy_node(tmp_path / "ledger").ledger.close()
+def test_last_file_without_a_complete_entry_is_removed(tmp_path: Path) -> None:
+    node_with_chunks(tmp_path / "ledger").ledger.close()
     tail = tmp_path / "ledger" / "ledger_16"
     tail.write_bytes(tail.read_bytes()[:100])
     assert LedgerDirectory(tmp_path / "ledger").last == 15
     assert not tail.exists()
 
 
-def test_what_is_no_ledger_is_set_aside(tmp_path: Path) -> None:
+def test_invalid_files_are_renamed_with_the_ignored_suffix(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    busy_node(directory).ledger.close()
+    node_with_chunks(directory).ledger.close()
     (directory / "lost+found").mkdir()
     (directory / "ledger_20").write_bytes(b"")
     (directory / "ledger_16.recovery").write_bytes(b"")
@@ -184,7 +184,7 @@ def test_a_start_needs_an_absent_or_empty_directory(tmp_path: Path) -> None:
 
 def test_recovery_completes_the_tail_and_writes_recovery_chunks_until_open(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    busy_node(directory).ledger.close()
+    node_with_chunks(directory).ledger.close()
     point, node = recover(LedgerDirectory(directory))
     assert point == RecoveredPoint(TxID(2, 18), None)
     node.commit()
@@ -205,9 +205,9 @@ def test_recovery_completes_the_tail_and_writes_recovery_chunks_until_open(tmp_p
     assert len(list(split_entries(node.ledger.read_range(1, 26)))) == 26
 
 
-def test_a_recovery_that_was_not_opened_is_begun_again(tmp_path: Path) -> None:
+def test_recovery_that_never_opened_restarts_from_the_same_point(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    busy_node(directory).ledger.close()
+    node_with_chunks(directory).ledger.close()
     first, node = recover(LedgerDirectory(directory))
     node.commit()
     node.ledger.close()
@@ -216,9 +216,9 @@ def test_a_recovery_that_was_not_opened_is_begun_again(tmp_path: Path) -> None:
     assert "ledger_19.recovery.ignored" in names(directory)
 
 
-def test_private_data_comes_back_with_the_old_secret(tmp_path: Path) -> None:
+def test_private_data_is_recovered_only_with_the_old_secret(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    old = busy_node(directory)
+    old = node_with_chunks(directory)
     old.ledger.close()
     _, node = recover(LedgerDirectory(directory))
     assert node.store.begin().get("journal", b"key") is None
@@ -237,7 +237,7 @@ def test_private_data_comes_back_with_the_old_secret(tmp_path: Path) -> None:
 
 def test_uncommitted_files_of_ancestors_are_not_read(tmp_path: Path) -> None:
     gen0, gen1, gen2 = (tmp_path / f"gen-{n}" for n in range(3))
-    busy_node(gen0).ledger.close()
+    node_with_chunks(gen0).ledger.close()
     committed_only, _ = recover(LedgerDirectory(gen1, [gen0]))
     assert committed_only.last_signed == TxID(2, 15)
     shutil.rmtree(gen1)
@@ -263,12 +263,12 @@ def test_uncommitted_files_of_ancestors_are_not_read(tmp_path: Path) -> None:
     assert {path: path.read_bytes() for path in (*gen0.iterdir(), *gen1.iterdir())} == before
 
 
-def test_a_read_only_directory_must_be_one(tmp_path: Path) -> None:
+def test_missing_read_only_directory_is_refused(tmp_path: Path) -> None:
     with pytest.raises(LedgerError, match="not a directory"):
         LedgerDirectory(tmp_path / "ledger", [tmp_path / "absent"])
 
 
-def test_damage_below_the_committed_point_shows_in_the_file_number(tmp_path: Path) -> None:
+def test_damaged_committed_chunk_misnumbers_the_recovery_file_and_fails_private_replay(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
     shutil.copytree(LEDGERS / "damaged/committed-chunk-bits-flipped/ledger", directory)
     point, node = recover(LedgerDirectory(directory))
@@ -281,7 +281,7 @@ def test_damage_below_the_committed_point_shows_in_the_file_number(tmp_path: Pat
         list(replay_private(node.ledger, node.store, target))
 
 
-def joined(ledger: LedgerDirectory, source: WritingNode, upto: int, *, recovered_up_to: int = 0) -> None:
+def replicate_to_joiner(ledger: LedgerDirectory, source: WritingNode, upto: int, *, recovered_up_to: int = 0) -> None:
     """Replicate `source`'s entries to a joiner's ledger, and commit them."""
     ledger.begin_join(0, recovered_up_to=recovered_up_to)
     follower = Store(source.store.secrets)
@@ -290,50 +290,50 @@ def joined(ledger: LedgerDirectory, source: WritingNode, upto: int, *, recovered
     ledger.commit(follower.last_signed.seqno)
 
 
-def test_a_joiner_keeps_same_files_and_writes_a_full_copy(tmp_path: Path) -> None:
-    source = busy_node(tmp_path / "primary")
-    joined(LedgerDirectory(tmp_path / "fresh"), source, 19)
+def test_joiner_gets_the_files_of_the_primary_with_or_without_an_existing_copy(tmp_path: Path) -> None:
+    source = node_with_chunks(tmp_path / "primary")
+    replicate_to_joiner(LedgerDirectory(tmp_path / "fresh"), source, 19)
     shutil.copytree(tmp_path / "primary", tmp_path / "leftover")
-    joined(LedgerDirectory(tmp_path / "leftover"), source, 19)
+    replicate_to_joiner(LedgerDirectory(tmp_path / "leftover"), source, 19)
     for copy in ("fresh", "leftover"):
         for path in (tmp_path / "primary").glob("*.committed"):
             assert (tmp_path / copy / path.name).read_bytes() == path.read_bytes()
         assert names(tmp_path / copy) == names(tmp_path / "primary")
 
 
-def test_a_joiner_drops_what_diverges_and_every_file_after_it(tmp_path: Path) -> None:
-    busy_node(tmp_path / "other").ledger.close()
+def test_joiner_discards_divergent_entries_and_all_later_files(tmp_path: Path) -> None:
+    node_with_chunks(tmp_path / "other").ledger.close()
     source = WritingNode.started(tmp_path / "primary")
     source.write(journal("this branch"))
     source.sign()
     ledger = LedgerDirectory(tmp_path / "other")
-    joined(ledger, source, 4)
+    replicate_to_joiner(ledger, source, 4)
     assert names(tmp_path / "other") == ["ledger_1"]
     assert ledger.read_range(1, 4) == source.ledger.read_range(1, 4)
 
 
 def test_a_joiner_of_a_service_in_recovery_marks_only_the_chunks_after_the_recovered_point(tmp_path: Path) -> None:
-    busy_node(tmp_path / "old").ledger.close()
+    node_with_chunks(tmp_path / "old").ledger.close()
     point, primary = recover(LedgerDirectory(tmp_path / "old"))
     ledger = LedgerDirectory(tmp_path / "joiner")
-    joined(ledger, primary, 20, recovered_up_to=point.last_signed.seqno)
+    replicate_to_joiner(ledger, primary, 20, recovered_up_to=point.last_signed.seqno)
     marked = [name for name in names(tmp_path / "joiner") if name.endswith(".recovery")]
     assert marked == ["ledger_19.recovery"]
     ledger.complete_recovery()
     assert "ledger_19" in names(tmp_path / "joiner")
 
 
-def test_a_joiner_cannot_write_beside_what_has_no_seqno(tmp_path: Path) -> None:
-    source = busy_node(tmp_path / "primary")
+def test_join_fails_if_the_ledger_directory_has_a_name_without_a_seqno(tmp_path: Path) -> None:
+    source = node_with_chunks(tmp_path / "primary")
     (tmp_path / "joiner" / "lost+found").mkdir(parents=True)
     ledger = LedgerDirectory(tmp_path / "joiner")
     with pytest.raises(LedgerError, match="does not contain a seqno"):
-        joined(ledger, source, 19)
+        replicate_to_joiner(ledger, source, 19)
 
 
-def test_a_stale_uncommitted_file_hides_what_comes_after_it(tmp_path: Path) -> None:
+def test_stale_uncommitted_file_hides_later_entries_from_recovery(tmp_path: Path) -> None:
     directory = tmp_path / "ledger"
-    node = busy_node(directory)
+    node = node_with_chunks(directory)
     node.sign(flags=EntryFlags.FORCE_CHUNK_AFTER)
     node.commit()
     node.write(journal("last"))

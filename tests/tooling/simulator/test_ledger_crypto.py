@@ -21,14 +21,14 @@ def secrets() -> LedgerSecrets:
     return known
 
 
-def test_a_secret_covers_what_follows_its_version_up_to_the_next() -> None:
+def test_secret_applies_from_its_version_until_the_next_secret() -> None:
     known = secrets()
     assert [known.key_for(seqno) for seqno in (0, 1, 9, 10, 99)] == [None, FIRST, FIRST, SECOND, SECOND]
     assert known.latest == (10, SECOND)
     assert list(known.items()) == [(1, FIRST), (10, SECOND)]
 
 
-def test_a_version_keeps_its_key() -> None:
+def test_different_key_for_an_existing_version_is_refused() -> None:
     known = secrets()
     known.add(10, SECOND)
     with pytest.raises(ValueError, match="10"):
@@ -45,13 +45,13 @@ def test_rolling_back_keeps_the_secret_of_the_very_next_entry() -> None:
     assert known.latest == (1, FIRST)
 
 
-def test_no_secret_at_all() -> None:
+def test_latest_raises_lookup_error_without_a_secret() -> None:
     with pytest.raises(LookupError):
         _ = LedgerSecrets().latest
 
 
 @pytest.mark.parametrize("damage", ["key", "iv", "tag", "cipher", "authenticated"])
-def test_sealed_data_opens_only_unchanged(damage: str) -> None:
+def test_decryption_fails_if_any_input_is_altered(damage: str) -> None:
     key, iv = new_key(), bytes(12)
     tag, cipher = seal(key, iv, b"private", b"public")
     assert open_sealed(key, iv, tag, cipher, b"public") == b"private"

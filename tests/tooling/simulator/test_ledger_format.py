@@ -28,7 +28,7 @@ REAL_FILES = [
 
 
 @pytest.mark.parametrize("path", REAL_FILES, ids=lambda path: f"{path.parts[-3]}/{path.name}")
-def test_real_entries_come_out_as_they_went_in(path: Path) -> None:
+def test_real_entries_round_trip_through_decoding_and_encoding(path: Path) -> None:
     entries = entries_of(path)
     assert entries
     for raw in entries:
@@ -41,13 +41,13 @@ def test_real_entries_come_out_as_they_went_in(path: Path) -> None:
 
 
 @pytest.mark.parametrize("path", REAL_FILES, ids=lambda path: f"{path.parts[-3]}/{path.name}")
-def test_real_entries_follow_each_other(path: Path) -> None:
+def test_real_entries_have_consecutive_seqnos(path: Path) -> None:
     seqnos = [decode_entry(raw).seqno for raw in entries_of(path)]
     assert seqnos[0] == int(path.name.removeprefix("ledger_").split("-")[0])
     assert all(after == before + 1 for before, after in pairwise(seqnos))
 
 
-def test_private_tables_come_out_as_they_went_in() -> None:
+def test_private_tables_round_trip_through_encoding_and_decoding() -> None:
     tables = (
         TableChanges("journal", ((b"a", b"1"), (b"b", b"")), (b"c", b"d")),
         TableChanges("other", (), (b"",)),
@@ -60,20 +60,20 @@ def some_entry() -> bytes:
     return encode_entry(RawEntry(EntryFlags.FORCE_CHUNK_BEFORE, bytes(16), gcm_iv(3, 7), domain, b"sealed"))
 
 
-def test_an_entry_tells_its_id_flags_and_domains() -> None:
+def test_decoded_entry_has_its_txid_flags_and_private_domain() -> None:
     entry = decode_entry(some_entry())
     assert (entry.view, entry.seqno, entry.flags) == (3, 7, EntryFlags.FORCE_CHUNK_BEFORE)
     assert entry.private_domain == b"sealed"
 
 
-def test_an_entry_cut_anywhere_is_malformed() -> None:
+def test_entry_truncated_at_any_length_is_malformed() -> None:
     raw = some_entry()
     for length in range(len(raw)):
         with pytest.raises(MalformedEntry):
             decode_entry(raw[:length])
 
 
-def test_entries_are_split_up_to_a_torn_one() -> None:
+def test_splitting_yields_complete_entries_and_fails_at_a_torn_entry() -> None:
     raw = some_entry()
     assert list(split_entries(raw + raw)) == [raw, raw]
     for length in range(1, len(raw)):
@@ -83,7 +83,7 @@ def test_entries_are_split_up_to_a_torn_one() -> None:
             next(entries)
 
 
-def test_a_public_domain_cut_inside_a_table_is_malformed() -> None:
+def test_public_domain_truncated_inside_a_table_is_malformed() -> None:
     domain = decode_entry(some_entry()).public_domain
     for length in range(len(domain) - 1, 81, -1):
         with pytest.raises(MalformedEntry):

@@ -1,4 +1,4 @@
-"""What a `Recover` node makes of a ledger, held against what real CCF nodes made of the same ledgers."""
+"""Compares the simulator's ledger recovery with the results of real CCF on the same ledgers."""
 
 import json
 import shutil
@@ -37,7 +37,7 @@ def recover(directory: Path) -> tuple[RecoveredPoint, LedgerDirectory, Store]:
 
 
 @pytest.mark.parametrize(("source", "outcome"), RECORDED)
-def test_recovers_what_a_real_node_recovered(source: Path, outcome: dict[str, Any], tmp_path: Path) -> None:
+def test_recovery_result_matches_real_ccf(source: Path, outcome: dict[str, Any], tmp_path: Path) -> None:
     directory = copied(source, tmp_path)
     if "node_process" in outcome:
         with pytest.raises(LedgerError):
@@ -52,7 +52,7 @@ def test_recovers_what_a_real_node_recovered(source: Path, outcome: dict[str, An
     assert json.loads(config)["recovery_threshold"] == outcome["recovery_threshold"]
 
 
-def test_a_replay_tells_of_every_entry_batch_by_batch(tmp_path: Path) -> None:
+def test_replay_reports_every_entry_in_batches(tmp_path: Path) -> None:
     seen: list[int] = []
     ledger = LedgerDirectory(copied(LEDGERS / "lagging/n0/ledger", tmp_path))
     replay = PublicReplay(ledger, Store(LedgerSecrets()), on_applied=lambda applied: seen.append(applied.txid.seqno))
@@ -64,7 +64,7 @@ def test_a_replay_tells_of_every_entry_batch_by_batch(tmp_path: Path) -> None:
     assert replay.finish().last_signed == TxID(2, 128)
 
 
-def test_a_hole_after_the_first_batch_is_silent_and_loses_the_batch_that_holds_it(tmp_path: Path) -> None:
+def test_gap_after_the_first_batch_drops_the_affected_batch_without_an_error(tmp_path: Path) -> None:
     """CCF facts §14.1."""
     service = WrittenService(tmp_path / "ledger")
     service.create()

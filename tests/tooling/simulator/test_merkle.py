@@ -18,7 +18,7 @@ def leaves(count: int) -> list[bytes]:
     return [sha256(str(n).encode()).digest() for n in range(1, count)]
 
 
-def grown(count: int) -> MerkleTree:
+def tree_of_size(count: int) -> MerkleTree:
     tree = MerkleTree()
     for leaf in leaves(count):
         tree.append(leaf)
@@ -26,18 +26,18 @@ def grown(count: int) -> MerkleTree:
 
 
 @pytest.mark.parametrize("size", [1, 2, 3, 4, 5, 7, 8, 9, 31, 33, 100])
-def test_roots_are_those_of_the_reference(size: int) -> None:
+def test_roots_match_the_reference_implementation(size: int) -> None:
     reference = ReferenceTree()  # type: ignore[no-untyped-call]
     reference.add_leaf(bytes(32), do_hash=False)
     for leaf in leaves(size):
         reference.add_leaf(leaf, do_hash=False)
-    assert grown(size).root() == reference.get_merkle_root()
-    assert grown(120).root(size) == reference.get_merkle_root()
+    assert tree_of_size(size).root() == reference.get_merkle_root()
+    assert tree_of_size(120).root(size) == reference.get_merkle_root()
 
 
 @pytest.mark.parametrize("size", [2, 3, 6, 8, 11, 23])
-def test_every_leaf_is_proved(size: int) -> None:
-    tree = grown(23)
+def test_every_leaf_has_a_valid_proof(size: int) -> None:
+    tree = tree_of_size(23)
     for seqno in range(size):
         node = tree.leaf(seqno)
         for on_left, sibling in tree.proof(seqno, size):
@@ -45,17 +45,17 @@ def test_every_leaf_is_proved(size: int) -> None:
         assert node == tree.root(size)
 
 
-def test_a_retracted_tree_is_as_if_never_grown() -> None:
-    tree = grown(50)
+def test_retracting_a_tree_restores_its_earlier_root() -> None:
+    tree = tree_of_size(50)
     tree.retract(20)
     assert tree.size == 21
-    assert tree.root() == grown(21).root()
+    assert tree.root() == tree_of_size(21).root()
     for leaf in leaves(50)[20:]:
         tree.append(leaf)
-    assert tree.root() == grown(50).root()
+    assert tree.root() == tree_of_size(50).root()
 
 
-def test_trees_in_real_signatures_are_serialised_alike() -> None:
+def test_serialised_tree_matches_the_tree_in_real_signatures() -> None:
     store = Store(LedgerSecrets())
     compared = 0
     for path in sorted((LEDGERS / "lagging/n0/ledger").iterdir(), key=lambda path: int(path.name[7:].split("-")[0])):
@@ -68,7 +68,7 @@ def test_trees_in_real_signatures_are_serialised_alike() -> None:
     assert compared > 3
 
 
-def test_what_is_written_passes_the_public_validator(tmp_path: Path) -> None:
+def test_written_ledger_passes_the_validator_of_the_ccf_package(tmp_path: Path) -> None:
     node = WritingNode.started(tmp_path / "ledger", chunk_size=4000)
     for n in range(40):
         node.write(journal(str(n)) | {"public:app": {str(n).encode(): b"value"}})
@@ -88,7 +88,7 @@ def test_what_is_written_passes_the_public_validator(tmp_path: Path) -> None:
     assert len(ledger) > 2
 
 
-def test_signatures_of_another_history_or_key_are_bad(tmp_path: Path) -> None:
+def test_signature_with_another_root_or_key_is_refused(tmp_path: Path) -> None:
     node = WritingNode.started(tmp_path / "ledger")
     row = node.store.prepare_signature(2, node.signer).writes[SIGNATURES][SINGLETON_KEY]
     assert row is not None

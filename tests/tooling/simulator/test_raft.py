@@ -27,7 +27,7 @@ from simulator.raft_messages import (
     encode,
 )
 from simulator.view_history import ViewHistory
-from tooling.simulator.raft_network import ELECTION, HEARTBEAT, TICK, Network, SimulatedPeer, Weather
+from tooling.simulator.raft_network import ELECTION, HEARTBEAT, TICK, LinkQuality, Network, SimulatedPeer
 
 
 def states(peer: SimulatedPeer, since: float) -> list[tuple[Leadership, int]]:
@@ -42,7 +42,7 @@ def states(peer: SimulatedPeer, since: float) -> list[tuple[Leadership, int]]:
 class TestOneNode:
     def test_starts_in_view_2_at_2_1_and_commits_with_a_signature(self) -> None:
         network = Network()
-        node = network.found()
+        node = network.start_first_node()
         assert node.raft.last == TxID(2, 1)
         assert node.raft.committed == TxID(0, 0)
         assert not node.raft.ticking
@@ -110,7 +110,7 @@ class TestReplication:
         assert primary.log.last == last
         assert primary.write() == TxID(2, last + 1)
 
-    def test_too_much_uncommitted_is_said(self) -> None:
+    def test_primary_is_at_capacity_at_the_limit_of_uncommitted_entries(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         network.kill("b", "c")
@@ -122,7 +122,7 @@ class TestReplication:
         assert primary.raft.at_capacity
 
     def test_joiner_far_behind_catches_up_in_batches_through_all_views(self) -> None:
-        network = Network(weather=Weather(loss=0.02))
+        network = Network(links=LinkQuality(loss=0.02))
         primary = network.service("a", "b", "c")
         for leader in ("a", "b"):
             primary = network.primary()
@@ -189,7 +189,7 @@ class TestLosses:
         assert network.leaders == {2: "a"}
         assert [state for state, _ in states(primary, start)][:3] == ["Leader", "Follower", "Candidate"]
 
-    def test_killed_primary_is_followed_by_another_with_all_that_was_committed(self) -> None:
+    def test_new_primary_keeps_committed_entries_after_the_primary_is_killed(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         write = primary.write()
@@ -203,7 +203,7 @@ class TestLosses:
         assert successor.raft.status(write) == "Committed"
         assert successor.raft.committed.view == successor.raft.view
 
-    def test_isolated_primary_goes_on_signing_and_loses_it_all(self) -> None:
+    def test_entries_signed_by_an_isolated_primary_are_rolled_back(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         network.run(1.0)
@@ -227,7 +227,7 @@ class TestLosses:
             assert {peer.raft.status(txid) for txid in lost} == {"Invalid"}
             assert peer.log.entries == network.primary().log.entries
 
-    def test_unknown_is_said_of_what_may_still_come(self) -> None:
+    def test_txid_is_unknown_if_it_can_still_commit_and_invalid_otherwise(self) -> None:
         network = Network()
         primary = network.service("a")
         committed = primary.raft.committed
@@ -236,8 +236,8 @@ class TestLosses:
         assert primary.raft.status(TxID(committed.view - 1, committed.seqno + 10)) == "Invalid"
         assert primary.raft.status(TxID(committed.view + 1, committed.seqno)) == "Invalid"
 
-    def test_new_primary_drops_what_is_not_signed(self) -> None:
-        network = Network(weather=Weather(delay=(0.001, 0.002)))
+    def test_new_primary_discards_unsigned_entries(self) -> None:
+        network = Network(links=LinkQuality(delay=(0.001, 0.002)))
         primary = network.service("a", "b", "c")
         network.run(1.0)
         signed = primary.raft.last
@@ -268,7 +268,7 @@ class TestLosses:
         ]
         assert answers[-5:] == [False, False, True, False, True]
 
-    def test_what_a_backup_holds_beyond_a_message_is_neither_committed_nor_acknowledged(self) -> None:
+    def test_backup_neither_commits_nor_acknowledges_entries_beyond_the_message(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         network.run(0.5)
@@ -287,7 +287,7 @@ class TestLosses:
 
 
 class TestReconfiguration:
-    def test_trusting_a_dead_node_on_a_one_node_service_ends_it(self) -> None:
+    def test_one_node_service_loses_quorum_after_trusting_a_dead_node(self) -> None:
         network = Network()
         primary = network.service("a")
         network.join("b")
@@ -318,7 +318,7 @@ class TestReconfiguration:
         network.run(ELECTION)
         assert not primary.raft.is_leader
 
-    def test_removed_backup_left_running_calls_an_election_and_is_upgradable(self) -> None:
+    def test_removed_backup_left_running_wins_an_election_and_then_retires(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         view = primary.raft.view
@@ -351,7 +351,7 @@ class TestReconfiguration:
         assert primary.raft.view == 2
         assert primary.raft.status(write) == "Committed"
 
-    def test_dead_node_can_be_removed_and_replaced_at_once(self) -> None:
+    def test_dead_node_is_removed_and_replaced_in_one_transaction(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         network.kill("c")
@@ -367,7 +367,7 @@ class TestReconfiguration:
         assert set(primary.raft.details(network.now)["acks"]) == {"b", "d"}
         assert network.peers["d"].raft.committed == primary.raft.committed
 
-    def test_removed_primary_nudges_a_successor(self) -> None:
+    def test_removed_primary_nominates_a_successor(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
         network.retire("a")
@@ -406,7 +406,7 @@ class TestReconfiguration:
 
 
 class TestDetails:
-    def test_look_as_ccf_shows_them(self) -> None:
+    def test_consensus_details_have_the_format_of_ccf(self) -> None:
         network = Network()
         primary = network.service("a", "b")
         network.run(1.0)
@@ -431,7 +431,7 @@ class TestDetails:
 
 
 class TestMessages:
-    def test_come_back_as_they_were(self) -> None:
+    def test_messages_round_trip_through_encoding_and_decoding(self) -> None:
         for message in (
             AppendEntries(4, TxID(3, 7), TxID(4, 9), 5, (b"", b"\0\xff")),
             RequestVote(3, TxID(2, 1)),
@@ -443,7 +443,7 @@ class TestMessages:
             assert decode(encode(message)) == message
 
     @given(st.binary(max_size=60), st.integers(0, 40), st.booleans())
-    def test_nothing_else_is_taken(self, noise: bytes, at: int, replaced: bool) -> None:
+    def test_corrupted_message_is_decoded_or_raises_bad_message(self, noise: bytes, at: int, replaced: bool) -> None:
         good = encode(AppendEntries(4, TxID(3, 7), TxID(4, 8), 5, (b"entry",)))
         data = good[:at] + noise + (good[at:] if replaced else b"")
         try:
@@ -473,7 +473,7 @@ class TestPreVotes:
         network.run(3 * ELECTION)
         assert network.primary().name in ("b", "c")
 
-    def test_a_primary_that_names_its_successor_follows_it_at_once(self) -> None:
+    def test_primary_becomes_a_follower_immediately_after_nominating_a_successor(self) -> None:
         network = Network(pre_votes=True)
         primary = network.service("a", "b", "c")
         primary.raft.nominate_successor()
@@ -485,7 +485,7 @@ class TestPreVotes:
 class TestUnsignedEntries:
     @pytest.mark.parametrize("keeps_unsigned", [False, True])
     def test_an_unsigned_dead_configuration_blocks_only_nodes_that_keep_it(self, keeps_unsigned: bool) -> None:
-        network = Network(weather=Weather(delay=(0.001, 0.002)), keeps_unsigned=keeps_unsigned)
+        network = Network(links=LinkQuality(delay=(0.001, 0.002)), keeps_unsigned=keeps_unsigned)
         network.service("a", "b", "c")
         network.run(1.0)
         network.join("d")
@@ -497,7 +497,7 @@ class TestUnsignedEntries:
         assert any(peer.raft.is_leader for peer in network.alive()) is not keeps_unsigned
 
     def test_a_follower_discards_the_unsigned_entries_that_a_new_primary_replaces(self) -> None:
-        network = Network(weather=Weather(delay=(0.001, 0.002)), pre_votes=True, keeps_unsigned=True)
+        network = Network(links=LinkQuality(delay=(0.001, 0.002)), pre_votes=True, keeps_unsigned=True)
         primary = network.service("a", "b", "c")
         network.run(1.0)
         unsigned = primary.write()
@@ -508,32 +508,34 @@ class TestUnsignedEntries:
         assert [peer.raft.status(unsigned) for peer in network.alive()] == ["Invalid", "Invalid"]
 
 
-class TestAnyWeather:
-    """Random schedules of loss, reordering, partitions, crashes and reconfigurations; Network checks what must hold."""
+class TestRandomFaults:
+    """Random loss, reordering, partitions, crashes and reconfigurations. `Network` checks the invariants."""
 
     @settings(max_examples=15, deadline=None)
     @given(st.integers(0, 2**32), st.booleans(), st.booleans())
-    def test_nothing_committed_is_lost_and_all_agree_in_the_end(self, seed: int, pre_votes: bool, keeps: bool) -> None:
-        network = Network(seed, Weather(loss=0.05, delay=(0.001, 0.3)), pre_votes=pre_votes, keeps_unsigned=keeps)
-        network.found("n0")
+    def test_nodes_converge_without_losing_commits_after_random_faults(
+        self, seed: int, pre_votes: bool, keeps: bool
+    ) -> None:
+        network = Network(seed, LinkQuality(loss=0.05, delay=(0.001, 0.3)), pre_votes=pre_votes, keeps_unsigned=keeps)
+        network.start_first_node("n0")
         spare = [f"n{number}" for number in range(9, 0, -1)]
         for _ in range(40):
             network.run(network.random.uniform(0.05, 0.8))
-            _disturb(network, spare)
-        assert network.truth
+            _take_random_action(network, spare)
+        assert network.committed_chain
 
         network.heal()
-        network.weather = Weather()
+        network.links = LinkQuality()
         for _ in range(60):
             network.stop_removed()
             network.run(ELECTION)
-            if _agree(network):
+            if _has_converged(network):
                 return
         pytest.fail(f"they do not agree in the end (seed {seed})")
 
 
-def _agree(network: Network) -> bool:
-    """A primary has committed all it holds, and every node of its configuration that is up holds just that."""
+def _has_converged(network: Network) -> bool:
+    """Return whether a primary has committed its entire log, and all its running peers have the same log."""
     leaders = [peer for peer in network.alive() if peer.raft.is_leader]
     if len(leaders) != 1 or len(leaders[0].raft.configurations) != 1:
         return False
@@ -541,10 +543,10 @@ def _agree(network: Network) -> bool:
     members = [network.peers[name] for name in leader.raft.configurations[0].nodes if name not in network.down]
     return all(
         peer.raft.committed == leader.raft.last and peer.log.entries == leader.log.entries for peer in members
-    ) and len(network.truth) == len(leader.log.entries)
+    ) and len(network.committed_chain) == len(leader.log.entries)
 
 
-def _disturb(network: Network, spare: list[str]) -> None:
+def _take_random_action(network: Network, spare: list[str]) -> None:
     random = network.random
     leaders = [peer for peer in network.alive() if peer.raft.is_leader]
     leader = random.choice(leaders) if leaders else None
@@ -576,6 +578,6 @@ def _disturb(network: Network, spare: list[str]) -> None:
 
 
 def _has_quorum(network: Network, down: set[str]) -> bool:
-    """In every configuration that any node knows, the majority would be up."""
+    """Return whether every known configuration keeps a majority if the nodes in `down` fail."""
     configurations = [one for peer in network.peers.values() for one in peer.raft.configurations]
     return all(len(one.nodes.keys() - down) >= one.quorum for one in configurations)

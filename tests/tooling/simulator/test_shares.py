@@ -25,14 +25,14 @@ MEMBERS = [generate_member(f"member{i}") for i in range(3)]
 
 @given(count=st.integers(1, 9), data=st.data())
 @settings(max_examples=30)
-def test_any_threshold_of_shares_gives_the_secret_back(count: int, data: st.DataObject) -> None:
+def test_any_threshold_of_shares_reconstructs_the_secret(count: int, data: st.DataObject) -> None:
     threshold = data.draw(st.integers(1, count))
     secret, shares = split(threshold, count)
     chosen = data.draw(st.permutations(shares))[:threshold]
     assert combine(chosen, threshold) == secret
 
 
-def test_fewer_shares_or_one_twice_do_not() -> None:
+def test_too_few_duplicate_or_altered_shares_do_not_reconstruct_the_secret() -> None:
     secret, shares = split(2, 3)
     with pytest.raises(ValueError, match="only 1 recovery shares"):
         combine(shares[:1], 2)
@@ -42,7 +42,7 @@ def test_fewer_shares_or_one_twice_do_not() -> None:
     assert combine([shares[0], altered], 2) != secret
 
 
-def test_a_share_has_ccfs_size_and_survives_its_encoding() -> None:
+def test_share_serialises_to_44_bytes_and_round_trips() -> None:
     _, (share,) = split(1, 1)
     assert len(share.serialise()) == 44
     assert Share.parse(share.serialise()) == share
@@ -50,8 +50,8 @@ def test_a_share_has_ccfs_size_and_survives_its_encoding() -> None:
         share.wrapping_key()
 
 
-def test_the_shares_of_a_real_ledger_have_the_form_written_here() -> None:
-    """Sizes and names; the keys of those members are not there to decrypt with."""
+def test_stored_shares_have_the_same_format_as_in_a_real_ledger() -> None:
+    """This compares only sizes and field names, because the private keys of those members are not available."""
     ledger = Ledger([str(FIXTURES / "ledgers/damaged/intact/ledger")], committed_only=False)
     history = EncryptedSecretsHistory()
     real = None
@@ -78,7 +78,7 @@ def _journal(node: SingleNode, key: bytes, value: bytes) -> None:
 
 
 def _recovering(threshold: int) -> SingleNode:
-    """A service that was lost with a private entry before and after a rekey, up to waiting for shares."""
+    """Return a recovered service that waits for shares. It has one private entry before a rekey, and one after."""
     node = SingleNode(MEMBERS, threshold=threshold)
     node.opened(MEMBERS)
     _journal(node, b"a", b"first secret")
@@ -107,7 +107,7 @@ def _wrong_share(member: GeneratedMember) -> messages.Message:
     return messages.recovery_share(member, sealed, created_at=NOW)
 
 
-def test_a_threshold_of_shares_brings_every_ledger_secret_back() -> None:
+def test_threshold_of_shares_recovers_every_ledger_secret() -> None:
     node = _recovering(threshold=2)
     first = body(node.post(_share_message(node, MEMBERS[0])))
     assert (first["submittedCount"], first["recoveryThreshold"], first["fullKeySubmitted"]) == (1, 2, False)
@@ -129,7 +129,7 @@ def test_a_threshold_of_shares_brings_every_ledger_secret_back() -> None:
     assert error(node.post(_share_message(node, MEMBERS[1]))) == (403, "ServiceNotWaitingForRecoveryShares")
 
 
-def test_a_second_recovery_reaches_back_through_the_first() -> None:
+def test_second_recovery_decrypts_entries_from_before_the_first() -> None:
     node = _recovering(threshold=1)
     node.post(_share_message(node, MEMBERS[0]))
     node.read_private_ledger()
@@ -147,7 +147,7 @@ def test_a_second_recovery_reaches_back_through_the_first() -> None:
     ]
 
 
-def test_a_wrong_share_clears_them_all_and_the_members_start_over() -> None:
+def test_wrong_share_clears_all_submitted_shares_and_allows_a_retry() -> None:
     node = _recovering(threshold=2)
     node.post(_share_message(node, MEMBERS[0]))
     refused = node.post(_wrong_share(MEMBERS[1]))
@@ -167,7 +167,7 @@ def test_shares_before_the_members_accepted_the_recovery_are_refused() -> None:
     assert error(node.post(_share_message(node, MEMBERS[0]))) == (403, "ServiceNotWaitingForRecoveryShares")
 
 
-def test_the_recovered_service_must_be_named_rightly() -> None:
+def test_opening_a_recovered_service_fails_without_the_previous_identity() -> None:
     node = SingleNode(MEMBERS)
     node.opened(MEMBERS)
     node.restart_in_recovery()
@@ -179,7 +179,7 @@ def test_the_recovered_service_must_be_named_rightly() -> None:
     assert node.read(SERVICE_INFO)["status"] == "Recovering"
 
 
-def test_a_rekey_waits_until_the_service_is_open() -> None:
+def test_rekey_is_refused_before_the_service_is_open() -> None:
     node = SingleNode(MEMBERS)
     node.activate(*MEMBERS)
     proposal_id = body(node.propose(MEMBERS[0], messages.trigger_ledger_rekey()))["proposalId"]
@@ -188,7 +188,7 @@ def test_a_rekey_waits_until_the_service_is_open() -> None:
     assert "Could not rekey ledger" in body(refused)["error"]["message"]
 
 
-def test_history_forgets_what_was_rolled_back() -> None:
+def test_rollback_removes_later_secrets_from_the_history() -> None:
     history = EncryptedSecretsHistory()
     table = "public:ccf.internal.historical_encrypted_ledger_secret"
     history.observe(5, {table: {bytes(8): b'{"next_version":1}'}})

@@ -12,7 +12,7 @@ async def _unused(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) ->
     raise AssertionError("nobody connects")
 
 
-async def test_a_listener_that_is_closed_still_says_where_it_listened() -> None:
+async def test_closed_listener_keeps_its_address_and_refuses_connections() -> None:
     listener = Listener(Address("127.0.0.1", 0), _unused, lambda: None, encrypted=False, max_sessions=1)
     listener.open()
     address = listener.address

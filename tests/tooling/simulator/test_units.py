@@ -15,12 +15,12 @@ def test_sizes_are_1024_based(text: str, expected: int) -> None:
 @pytest.mark.parametrize(
     ("text", "expected"), [("1000", 0.001), ("10us", 1e-5), ("100ms", 0.1), ("5s", 5), ("30min", 1800), ("2h", 7200)]
 )
-def test_a_bare_number_of_time_is_microseconds(text: str, expected: float) -> None:
+def test_durations_are_parsed_with_microseconds_as_the_default_unit(text: str, expected: float) -> None:
     assert seconds(text) == pytest.approx(expected)
 
 
 @pytest.mark.parametrize("text", ["", "s", "-1s", "1.5s", "1 day", "5XB"])
-def test_anything_else_is_refused(text: str) -> None:
+def test_invalid_size_or_duration_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="is not"):
         seconds(text)
     with pytest.raises(ValueError, match="is not"):

@@ -1,4 +1,4 @@
-"""Versions of CCF as the simulator knows them: their order, their configuration, what an image says of itself."""
+"""The simulated CCF versions: their order, their configuration keys, and the version that an image reports."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from simulator.config import ConfigError, parse
 from simulator.versions import CONFIGURATION, Behaviour, Build, LedgerSignMode, Version
 
 PACKAGE = Path(__file__).parents[2] / "simulator"
-PLAYED = ("6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.22")
+SIMULATED = ("6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.22")
 
 
 def test_versions_are_ordered_as_they_were_released() -> None:
@@ -25,12 +25,12 @@ def test_versions_are_ordered_as_they_were_released() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "7", "7.0", "v7.0.0", "7.0.0-beta1", "7.0.0-dev", "ccf-7.0.0-5-gabcdef"])
-def test_what_is_no_version_is_refused(text: str) -> None:
+def test_invalid_version_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="no version"):
         Version.parse(text)
 
 
-def test_every_row_names_what_it_is_and_where_that_is_said() -> None:
+def test_every_version_difference_has_a_description_and_a_source() -> None:
     rows = [*(one.value for one in Behaviour), *CONFIGURATION.values()]
     assert all(row.what and row.source and (row.since or row.until or row.lts or "§" in row.source) for row in rows)
 
@@ -47,12 +47,12 @@ KEYS: dict[str, tuple[Any, str]] = {
     "network.node_to_node_tls_interface": ({"bind_address": "127.0.0.1:1"}, "7.0.22"),
     "output_files.sealed_ledger_secret_location": ("x", "6.0.28 7.0.0-dev5 7.0.0-dev7"),
     "network.acme": ({}, "6.0.28"),
-    "network.rpc_interfaces.client.enabled_operator_features": (["SnapshotRead"], " ".join(PLAYED)),
+    "network.rpc_interfaces.client.enabled_operator_features": (["SnapshotRead"], " ".join(SIMULATED)),
     "network.rpc_interfaces.client.enabled_operator_features ": (["LedgerChunkRead"], "6.0.28 7.0.0 7.0.22"),
     "network.rpc_interfaces.client.enabled_operator_features  ": (["SnapshotCreate"], "6.0.28 7.0.0 7.0.22"),
-    "snapshots.read_only_directory": (None, " ".join(PLAYED)),
+    "snapshots.read_only_directory": (None, " ".join(SIMULATED)),
 }
-"""Value of a key, and the versions that take it."""
+"""A value for each key, and the versions that accept it."""
 
 
 def configuration(version: str) -> dict[str, Any]:
@@ -77,45 +77,47 @@ def accepts(version: str, changed: dict[str, Any]) -> bool:
 
 
 INFERRED = {"output_files.sealed_ledger_secret_location"}
-"""Nobody has seen that the versions which have dropped it refuse it."""
+"""It is inferred, not observed, that the versions which dropped these keys refuse them."""
 
 
 @pytest.mark.parametrize("key", KEYS, ids=lambda key: f"inferred: {key}" if key in INFERRED else key)
-def test_a_node_takes_the_keys_of_its_version_alone(key: str) -> None:
+def test_configuration_key_is_accepted_only_by_the_versions_that_support_it(key: str) -> None:
     value, versions = KEYS[key]
-    taken = []
-    for version in PLAYED:
+    accepting = []
+    for version in SIMULATED:
         changed = inside = configuration(version)
-        *way, last = key.strip().split(".")
-        for step in way:
+        *parents, last = key.strip().split(".")
+        for step in parents:
             inside = inside.setdefault(step, {})
         inside[last] = value
         if accepts(version, changed):
-            taken.append(version)
-    assert taken == versions.split()
+            accepting.append(version)
+    assert accepting == versions.split()
 
 
-def test_only_ccf_6_has_an_enclave_and_needs_it() -> None:
+def test_only_ccf_6_accepts_and_requires_the_enclave_section() -> None:
     with_enclave = configuration("6.0.28")
-    assert [one for one in PLAYED if accepts(one, with_enclave)] == ["6.0.28"]
-    assert [one for one in PLAYED if not accepts(one, configuration("7.0.0"))] == ["6.0.28"]
+    assert [one for one in SIMULATED if accepts(one, with_enclave)] == ["6.0.28"]
+    assert [one for one in SIMULATED if not accepts(one, configuration("7.0.0"))] == ["6.0.28"]
 
 
 @pytest.mark.parametrize(
     ("version", "limit", "accepted"),
     [("7.0.18", "32770KB", True), ("7.0.18", "32769KB", False), ("7.0.19", "32MB", True), ("7.0.19", "32767KB", False)],
 )
-def test_the_margin_between_transactions_and_messages(version: str, limit: str, accepted: bool) -> None:
+def test_message_limit_needs_a_margin_over_the_transaction_limit_before_7_0_19(
+    version: str, limit: str, accepted: bool
+) -> None:
     assert accepts(version, {**configuration(version), "memory": {"max_msg_size": limit}}) == accepted
 
 
 def test_transactions_must_fit_into_messages() -> None:
     changed = {**configuration("7.0.22"), "memory": {"max_msg_size": "16MB"}}
-    assert [one for one in PLAYED if one[0] == "7" and not accepts(one, changed)] == ["7.0.22"]
+    assert [one for one in SIMULATED if one[0] == "7" and not accepts(one, changed)] == ["7.0.22"]
 
 
 class TestImage:
-    """The package as an image has it: with what the Dockerfile has written beside it."""
+    """The package as it is installed in an image, with the `build.json` that the Dockerfile writes."""
 
     @pytest.fixture
     def image(self, tmp_path: Path) -> Path:
@@ -127,27 +129,27 @@ class TestImage:
         command = [sys.executable, "-P", "-m", "simulator", *arguments]
         return subprocess.run(command, capture_output=True, text=True, env=environment, check=False)
 
-    @pytest.mark.parametrize("version", PLAYED)
-    def test_it_says_its_version(self, image: Path, version: str) -> None:
+    @pytest.mark.parametrize("version", SIMULATED)
+    def test_version_flag_prints_the_version_of_the_image(self, image: Path, version: str) -> None:
         (image / "build.json").write_text(json.dumps({"version": version, "sign_mode": "Dual"}))
-        said = self.run(image, "--version")
-        assert (said.returncode, said.stdout) == (0, f"CCF host: ccf-{version}\nPlatform: Virtual\n")
+        result = self.run(image, "--version")
+        assert (result.returncode, result.stdout) == (0, f"CCF host: ccf-{version}\nPlatform: Virtual\n")
 
-    def test_without_a_word_it_is_the_default(self, image: Path) -> None:
+    def test_image_without_build_json_has_the_default_version(self, image: Path) -> None:
         assert "ccf-7.0.24" in self.run(image, "--version").stdout
 
-    def test_ccf_6_has_other_arguments(self, image: Path) -> None:
+    def test_ccf_6_accepts_enclave_arguments_and_refuses_log_level(self, image: Path) -> None:
         (image / "build.json").write_text(json.dumps({"version": "6.0.28"}))
         assert self.run(image, "--config", "x", "--log-level", "Info").returncode == 109
         arguments = ("--enclave-file", "libjs_generic.virtual.so", "--enclave-log-level", "info")
         assert self.run(image, "--config", "x", *arguments).returncode == -6
 
-    def test_a_version_that_does_not_exist_builds_no_image(self, image: Path) -> None:
+    def test_version_flag_fails_if_build_json_has_an_invalid_version(self, image: Path) -> None:
         (image / "build.json").write_text(json.dumps({"version": "seven"}))
         assert self.run(image, "--version").returncode != 0
 
 
-def test_older_versions_sign_with_both() -> None:
+def test_cose_only_signing_is_refused_for_ccf_6() -> None:
     assert Build.of("7.0.0", "CoseOnly").sign_mode is LedgerSignMode.COSE_ONLY
     with pytest.raises(ValueError, match="always"):
         Build.of("6.0.28", "CoseOnly")

@@ -106,7 +106,7 @@ SESSION_LABEL, SESSION = "ccf.dev/e2e-session", f"h{HOST}.{os.getpid()}"
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
-    config.addinivalue_line("markers", "alone: touches what all scenarios share, so that no other may run meanwhile")
+    config.addinivalue_line("markers", "alone: changes shared state, so no other scenario may run concurrently")
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -186,7 +186,7 @@ def _remove(kubectl: Kubectl, namespaces: set[str]) -> None:
     for namespace in namespaces:
         _begin_removal(kubectl.within(namespace))
     eventually(
-        "nothing is left of the scenarios",
+        "the namespaces of the scenarios are deleted",
         lambda: not namespaces & kubectl.names("namespaces", SESSION_LABEL),
         within=120,
         every=1,

@@ -115,11 +115,11 @@ def _open_again(how: str, again: Network) -> Generator[str, None, tuple[float, f
     again.adopt(TIMEOUT)
     adopted = time.monotonic() - began
     yield reached("on a volume, and adopted")
-    again.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired", TIMEOUT)
+    again.wait_for("approval is required", lambda status: status["reason"] == "ApprovalRequired", TIMEOUT)
     yield reached("recovered")
     again.run_approval_command()
     yield reached("approved")
-    again.let_members_act_until("it is open", lambda status: status["recoveries"] == 1, TIMEOUT)
+    again.let_members_act_until("the service is open", lambda status: status["recoveries"] == 1, TIMEOUT)
     opened = time.monotonic() - began
     yield reached("open on three nodes")
     volumes = sorted(again.volumes())

@@ -16,7 +16,9 @@ Status = Mapping[str, Any]
 
 def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
     """Wait for `AwaitingMembers`, and act for the members unless they have agents. Return the winner and the times."""
-    asked = setup.recorder.wait_for("the members are asked", status_if_awaiting_members, within=STEP_TIMEOUT)
+    asked = setup.recorder.wait_for(
+        "the recovery waits for the members", status_if_awaiting_members, within=STEP_TIMEOUT
+    )
     winner = asked["attempt"]["winner"]
     nodes = [winner["node"], *_joined(asked)]
     let_open = setup.let_agents_open if has_agents else setup.let_members_open

@@ -66,7 +66,7 @@ class Script:
         """Run all steps before the members' vote."""
         async with await Gateway.connect(self._setup.network.kubectl.kubeconfig) as gateway, node_client() as http:
             killed = set(self._setup.killed)
-            await self._wait("the majority has ended", lambda events: all_ended(events, killed))
+            await self._wait("the majority has terminated", lambda events: all_ended(events, killed))
             await self._delete(gateway, self._setup.old)
             await self._create(gateway, self.candidates)
             await self._until(

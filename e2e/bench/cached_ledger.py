@@ -29,7 +29,7 @@ def cached_ledger(environment: Environment, size: int) -> Path:
     """Return a directory with a ledger of `size` bytes, its final snapshot and its members. Create it if needed."""
     cached = CACHE / re.sub(r"[^\w.-]", "_", f"{environment.setting.image}-{size}")
     if cached.exists():
-        say(f"the ledger is that of {cached.relative_to(ROOT)}")
+        say(f"using the cached ledger {cached.relative_to(ROOT)}")
         return cached
     partial = cached.with_name(f"{cached.name}.partial")
     shutil.rmtree(partial, ignore_errors=True)
@@ -67,7 +67,7 @@ def _save(network: Network, directory: Path) -> None:
     def snapshot_exists() -> bool:
         return any(int(it.name.split("_")[1]) >= least for it in (generation / SNAPSHOTS).glob("*.committed"))
 
-    eventually("the primary has made a snapshot", snapshot_exists, within=60)
+    eventually("the primary has created a snapshot", snapshot_exists, within=60)
     certificate = network.identity()[_CERTIFICATE]
     network.delete()
     for name in (LEDGER, SNAPSHOTS):

@@ -48,7 +48,7 @@ def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str
 def parse_size(text: str) -> int:
     """Convert a size in MB or GB to bytes. Raises ArgumentTypeError for any other text."""
     if (match := re.fullmatch(r"(\d+)(MB|GB)", text)) is None:
-        raise argparse.ArgumentTypeError(f"{text!r} is no size such as 100MB or 1GB")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a size such as 100MB or 1GB")
     return int(match[1]) * {"MB": 10**6, "GB": 10**9}[match[2]]
 
 
@@ -142,5 +142,6 @@ def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callabl
     network.spec["storage"]["scrubInterval"] = "24h"
     network.kubectl.apply(network.manifest())
     network.wait_for(
-        "nobody reads", lambda _: len(network.kubectl.names("pods", f"ccf.dev/network={network.name}")) == network.nodes
+        "no scrubber runs",
+        lambda _: len(network.kubectl.names("pods", f"ccf.dev/network={network.name}")) == network.nodes,
     )

@@ -78,9 +78,11 @@ def _replace_by_hand(cli: CliUser, recorder: Recorder) -> None:
     bank.kubectl.apply(bank.manifest(nodes=4))
     for node in old:
         # Earlier operators have no `requiredAction`, so this looks for the name of CCF's action.
-        wait_for("a node waits", lambda status: "transition_node_to_trusted" in status.get("nextStep", ""))
+        wait_for(
+            "a node waits to be trusted", lambda status: "transition_node_to_trusted" in status.get("nextStep", "")
+        )
         cli.member("alice", "trust")
-        wait_for("it serves", lambda status: status["readyNodes"] == "4/4")
+        wait_for("the new node serves", lambda status: status["readyNodes"] == "4/4")
         proposal.write_text(json.dumps({"actions": [{"name": "remove_node", "args": {"node_id": node}}]}))
         cli.member("alice", "propose", str(proposal))
     bank.kubectl.apply(bank.manifest())

@@ -68,7 +68,7 @@ class Setup:
         network = self.network
         asyncio.run(self._open(nodes))
         marks = {Milestone.OPEN: time.monotonic()}
-        missing = retry("all that was committed is read back", lambda: [network.client.missing(interface)])
+        missing = retry("all committed entries are readable", lambda: [network.client.missing(interface)])
         if missing[-1]:
             raise RuntimeError(f"committed before, missing now: {missing[-1]}")
         return marks

@@ -104,7 +104,7 @@ def ensure_binaries(modules: Sequence[Module] = MODULES) -> Path:
             return directory
         if shutil.which("go") is None:
             raise ClusterError("Go is not installed: the cluster's programs are built from Go modules")
-        say(f"preparing {', '.join(one.name for one in modules)}: minutes the first time, never again")
+        say(f"preparing {', '.join(one.name for one in modules)}: this takes minutes, and the result is cached")
         for interrupted in directory.parent.glob("partial-*"):
             shutil.rmtree(interrupted)
         partial = Path(tempfile.mkdtemp(prefix="partial-", dir=directory.parent))

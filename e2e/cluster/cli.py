@@ -54,7 +54,7 @@ def _run(parsed: argparse.Namespace) -> None:
             with lifecycle.one_at_a_time():
                 for one in faults.machines_named(parsed.machine):
                     lifecycle.restart_kubelet(one)
-                    say(f"the kubelet of {one.name} has begun anew")
+                    say(f"the kubelet of {one.name} has restarted")
         case "etcd":
             with lifecycle.one_at_a_time():
                 _etcd(parsed)
@@ -104,10 +104,10 @@ def _machine(parsed: argparse.Namespace) -> None:
 def _etcd(parsed: argparse.Namespace) -> None:
     if parsed.action == "save":
         lifecycle.save_objects(parsed.name)
-        say(f"all objects are kept as {parsed.name}")
+        say(f"etcd is saved as {parsed.name}")
     else:
         lifecycle.restore_objects(parsed.name)
-        say(f"the objects are those that were kept as {parsed.name}")
+        say(f"etcd is restored from {parsed.name}")
 
 
 def _api(parsed: argparse.Namespace) -> None:
@@ -173,27 +173,27 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="cluster", description="A real Kubernetes cluster on this machine.")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("up", help="bring the cluster up, or back to health")
-    commands.add_parser("down", help="remove the cluster without a trace")
-    commands.add_parser("status", help="say what runs")
+    commands.add_parser("down", help="remove the cluster completely")
+    commands.add_parser("status", help="show which components are running")
     commands.add_parser("kubeconfig", help="print the path of the kubeconfig")
     commands.add_parser("binaries", help="print the directory of the programs, building them if missing")
     for tool in _TOOLS:
         commands.add_parser(tool, help=f"run {tool} on this cluster")
-    _add_image(commands.add_parser("image", help="build images and give them to the machines"))
+    _add_image(commands.add_parser("image", help="build images and load them into the Kubernetes nodes"))
 
-    one_machine = commands.add_parser("machine", help="lose a machine, or get it back with its volumes")
+    one_machine = commands.add_parser("machine", help="power Kubernetes nodes off or on; their volumes remain")
     one_machine.add_argument("action", choices=("kill", "start"))
     one_machine.add_argument("machine", help="numbers or names, separated by commas, or `all`")
 
-    kubelet = commands.add_parser("kubelet", help="start kubelets anew while all containers go on")
+    kubelet = commands.add_parser("kubelet", help="restart kubelets while their containers keep running")
     kubelet.add_argument("action", choices=("restart",))
     kubelet.add_argument("machine", help="a number, a name or `all`")
 
-    etcd = commands.add_parser("etcd", help="put the API server's objects back to an earlier state")
+    etcd = commands.add_parser("etcd", help="save or restore a backup of etcd")
     etcd.add_argument("action", choices=("save", "restore"))
-    etcd.add_argument("name", help="what the state is kept as")
+    etcd.add_argument("name", help="the name of the backup")
 
-    api = commands.add_parser("api", help="cut kubelets off from the API server while their pods go on")
+    api = commands.add_parser("api", help="cut kubelets off from the API server while their pods keep running")
     api.add_argument("action", choices=("cut", "restore"))
     api.add_argument("machine", nargs="?", default="all", help="a number, a name or `all` (the default)")
 
@@ -201,7 +201,7 @@ def _parser() -> argparse.ArgumentParser:
     parted.add_argument("pods", metavar="POD[,POD]", help="pods; NAMESPACE/POD for another namespace")
     parted.add_argument("--from", dest="others", metavar="POD[,POD]", required=True, help="also `host`: this machine")
     _add_namespace(parted)
-    heal = commands.add_parser("heal", help="end all partitions between pods, or those made for a namespace")
+    heal = commands.add_parser("heal", help="remove all partitions, or those of one namespace")
     heal.add_argument("--namespace", "-n")
 
     process = commands.add_parser("process", help="signal containers' processes from outside, all at once")
@@ -226,16 +226,16 @@ def _add_image(parser: argparse.ArgumentParser) -> None:
     build.add_argument("context", metavar="DIR")
     build.add_argument("--file", "-f", help="the Dockerfile; DIR/Dockerfile if not given")
     build.add_argument("--build-arg", action="append", default=[], metavar="NAME=VALUE")
-    tag = actions.add_parser("tag", help="give an image of the machines another name; prints it in full")
+    tag = actions.add_parser("tag", help="tag a loaded image; prints the full new name")
     tag.add_argument("image", metavar="IMAGE")
     tag.add_argument("name", metavar="NAME:TAG")
-    load = actions.add_parser("load", help="give an image to all running machines; prints its full name")
+    load = actions.add_parser("load", help="load an image into all running nodes; prints its full name")
     load.add_argument("image", metavar="NAME:TAG|ARCHIVE")
 
 
 def _add_volume(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True)
-    actions.add_parser("recycle", help="empty the volumes whose claims are gone, and offer them again")
+    actions.add_parser("recycle", help="erase the volumes of deleted PVCs, and make them available again")
     actions.add_parser("csi", help="offer volumes that have snapshots; prints the name of both of their classes")
     actions.add_parser("ext4", help="offer volumes that lose unsynced writes in a power cut; prints their class")
     small = actions.add_parser("small", help="offer volumes of a few MB, in the StorageClass `small`")
@@ -243,9 +243,9 @@ def _add_volume(parser: argparse.ArgumentParser) -> None:
     for action, help_text in (
         ("resize", "give a small volume another size"),
         ("fill", "leave no byte free on a small volume"),
-        ("drain", "take away what `fill` put there"),
-        ("path", "print the directory that a claim holds"),
-        ("wipe", "lose everything on the volume"),
+        ("drain", "release the space that `fill` used"),
+        ("path", "print the host directory of a PVC"),
+        ("wipe", "delete all files on the volume"),
         ("damage", "damage files on the volume"),
     ):
         one = actions.add_parser(action, help=help_text)

@@ -137,7 +137,7 @@ class Client:
     def wait_for_receipt(self, interface: NodeInterface, tx_id: str) -> None:
         """Wait until the node serves a receipt for the transaction."""
         eventually(
-            f"{interface.pod} proves {tx_id}",
+            f"{interface.pod} serves a receipt for {tx_id}",
             lambda: _with_journal(interface, lambda journal: journal.has_receipt(tx_id)),
             within=30,
         )

@@ -85,7 +85,7 @@ def prepare(say: Say) -> Environment:
     """
     existing = os.environ.get("CLUSTER") or "own"
     if existing not in ("own", "existing"):
-        raise NotReady(f"CLUSTER={existing}: say CLUSTER=existing, or leave it out")
+        raise NotReady(f"CLUSTER={existing}: set CLUSTER=existing, or unset it")
     environment = _existing() if existing == "existing" else _own(say)
     say("Installing the operator from its chart.")
     install(environment)

@@ -33,7 +33,7 @@ class SharedClusterGuard:
     def require_alone(self, what: str) -> None:
         """Call this before changing anything that scenarios share. Raises NotAlone if others may be running."""
         if not self.alone:
-            raise NotAlone(f"{what} would disturb the scenarios beside this one: mark it @pytest.mark.alone")
+            raise NotAlone(f"{what} would disturb concurrent scenarios: mark this scenario @pytest.mark.alone")
 
 
 class Faults(Protocol):
@@ -171,7 +171,7 @@ class LocalCluster(SharedClusterGuard):
         self._cut = self._cut and machine != "all"
 
     def power_off(self, *machines: str) -> None:
-        self.require_alone("a machine that is off")
+        self.require_alone("a power cut")
         self._off.update(machines)
         _cluster("machine", "kill", ",".join(machines))
 
@@ -182,13 +182,13 @@ class LocalCluster(SharedClusterGuard):
             self._out_of_service.pop(machine).run("taint", "node", machine, f"{OUT_OF_SERVICE}-")
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
-        self.require_alone("a machine out of service")
+        self.require_alone("an out-of-service taint")
         kubectl.run("taint", "node", machine, OUT_OF_SERVICE)
         self._out_of_service[machine] = kubectl
 
     @contextmanager
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> Iterator[None]:
-        self.require_alone("a machine that gets no new pods")
+        self.require_alone("a NoSchedule taint")
         kubectl.run("taint", "node", *machines, NO_NEW_PODS, "--overwrite")
         try:
             yield
@@ -196,19 +196,19 @@ class LocalCluster(SharedClusterGuard):
             kubectl.run("taint", "node", *machines, f"{NO_NEW_PODS}-")
 
     def restart_kubelet(self, machine: str) -> None:
-        self.require_alone("a kubelet that begins anew")
+        self.require_alone("a kubelet restart")
         _cluster("kubelet", "restart", machine)
 
     def back_up_etcd(self) -> None:
-        self.require_alone("an API server that is away")
+        self.require_alone("an etcd backup")
         _cluster("etcd", "save", ETCD_BACKUP)
 
     def restore_etcd(self) -> None:
-        self.require_alone("an API server that forgets")
+        self.require_alone("an etcd restore")
         _cluster("etcd", "restore", ETCD_BACKUP)
 
     def small_volumes(self, size: str) -> str:
-        self.require_alone("an offer of small volumes")  # This changes the size of all small volumes.
+        self.require_alone("resizing the small volumes")  # This changes the size of all small volumes.
         _cluster("volume", "small", "--size", size)
         return "small"
 
@@ -299,25 +299,25 @@ class ExistingCluster(SharedClusterGuard):
         pass
 
     def power_off(self, *machines: str) -> None:
-        pytest.skip("machines cannot be powered off on this cluster")
+        pytest.skip("Kubernetes nodes cannot be powered off on this cluster")
 
     def power_on(self, *machines: str) -> None:
         pass
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
-        pytest.skip("machines cannot be powered off on this cluster")
+        pytest.skip("Kubernetes nodes cannot be powered off on this cluster")
 
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
-        pytest.skip("machines are not tainted on this cluster")
+        pytest.skip("Kubernetes nodes are not tainted on this cluster")
 
     def restart_kubelet(self, machine: str) -> None:
         pytest.skip("kubelets cannot be restarted on this cluster")
 
     def back_up_etcd(self) -> None:
-        pytest.skip("etcd cannot be put back on this cluster")
+        pytest.skip("etcd cannot be restored on this cluster")
 
     def restore_etcd(self) -> None:
-        pytest.skip("etcd cannot be put back on this cluster")
+        pytest.skip("etcd cannot be restored on this cluster")
 
     def small_volumes(self, size: str) -> str:
         pytest.skip("there are no small volumes on this cluster")
@@ -340,7 +340,7 @@ class ExistingCluster(SharedClusterGuard):
         return os.environ["STORAGE_CLASS"], os.environ["SNAPSHOT_CLASS"]
 
     def alias_image(self, image: str) -> str:
-        pytest.skip("an image goes by two names on the project's own cluster only")
+        pytest.skip("images can be tagged only on the local test cluster")
 
     def volume_path(self, kubectl: Kubectl, claim: str) -> Path:
         pytest.skip("the files of volumes cannot be reached on this cluster")

@@ -195,7 +195,7 @@ class Network:
     def approve_if_required(self) -> None:
         """Wait until the recovery chooses a winner or requires approval. Approve it in the second case."""
         status = self.wait_for(
-            "a recovery has come to a choice",
+            "the recovery has a winner or requires approval",
             lambda s: (s.get("attempt") or {}).get("winner") or s.get("reason") == "ApprovalRequired",
             within=180,
         )
@@ -349,7 +349,7 @@ class Network:
             return not lost[-1]
 
         try:
-            eventually("all that was committed reads back", reads_back, within=10, every=1)
+            eventually("all committed entries are readable", reads_back, within=10, every=1)
         except AssertionError:
             if not lost:
                 raise

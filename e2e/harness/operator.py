@@ -36,7 +36,7 @@ class Operator:
 
     def request_replicas(self, replicas: int) -> None:
         """Set the number of replicas without waiting."""
-        self.faults.require_alone("another number of operators")
+        self.faults.require_alone("scaling the operator")
         self.kubectl.run("scale", f"deployment/{DEPLOYMENT}", f"--replicas={replicas}")
 
     @contextmanager
@@ -67,13 +67,13 @@ class Operator:
         if self._machine_of(standby) != machine:
             standby = self._replace(standby, *self.kubectl.names("nodes") - {machine})
         self._replace(leader, machine)
-        eventually("the one that stood by leads", lambda: self.leader() == standby, within=30)
+        eventually("the standby becomes the leader", lambda: self.leader() == standby, within=30)
         return standby
 
     @contextmanager
     def frozen(self, pod: str) -> Iterator[None]:
         """Suspend one operator process during the block."""
-        self.faults.require_alone("an operator that stands still")
+        self.faults.require_alone("a frozen operator")
         self.faults.freeze(self.kubectl, pod, container="operator")
         yield
         self.faults.thaw(self.kubectl, pod)

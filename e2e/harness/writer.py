@@ -55,7 +55,7 @@ class Writer:
         """Wait until `number` more entries are committed."""
         before = len(self.committed)
         eventually(
-            f"{number} more entries are committed (last trouble: {self.last_error})",
+            f"{number} more entries are committed (last error: {self.last_error})",
             lambda: len(self.committed) >= before + number,
             within=within,
         )

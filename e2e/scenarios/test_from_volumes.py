@@ -75,7 +75,7 @@ def _adopt_ledgers(bank: Network, where: str, ledgers: list[str]) -> dict[str, d
     bank.create()
     [image] = bank.wait_for_phase("AwaitingOpen")["images"]
     if refused_candidate(CCFVersion.parse(image["version"]), WRITTEN_BY) is not None:
-        pytest.skip(f"CCF {image['version']} does not go on with ledgers of {WRITTEN_BY}")
+        pytest.skip(f"CCF {image['version']} cannot recover ledgers of {WRITTEN_BY}")
     source = dict(zip(sorted(bank.volumes()), ledgers, strict=True))
     given = {volume: [REAL_LEDGERS / where / ledger / "ledger"] for volume, ledger in source.items()}
     import_onto_volumes(bank, given, (REAL_LEDGERS / where / "previous_service_cert.pem").read_text())

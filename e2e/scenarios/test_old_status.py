@@ -48,5 +48,5 @@ def _follow(bank: Network, recoveries: int) -> dict[str, Any]:
             bank.run_approval_command()
         return (status.get("attempt") or {}).get("winner") is not None and status.get("phase") == "AwaitingMembers"
 
-    bank.wait_for("members are asked", act, within=240)
+    bank.wait_for("the recovery waits for the members", act, within=240)
     return bank.let_members_recover(recoveries)

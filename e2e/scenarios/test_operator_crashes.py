@@ -28,7 +28,7 @@ def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: Ne
     status = bank.wait_for_recovered()
     assert len(killed_at) >= 4
     assert ("AwaitingMembers", "AcceptService") in killed_at
-    assert [past["number"] for past in status["history"]] == [1], "it went on and did not start over"
+    assert [past["number"] for past in status["history"]] == [1], "the operator must continue the same attempt"
     assert status["history"][0]["winnerVolume"] == winner["volume"]
     assert status["history"][0]["txID"] == winner["txID"]
     bank.check_nothing_is_missing()
@@ -43,7 +43,7 @@ def _kill_at_each_step_until(bank: Network, operator: Operator, last: tuple[str,
         if step is not None and step not in killed_at:
             operator.kill()
             killed_at.append(step)
-        assert time.monotonic() < deadline, f"killed at {killed_at}, then nothing more came"
+        assert time.monotonic() < deadline, f"killed at {killed_at}, and no further step followed"
     return killed_at
 
 
@@ -78,10 +78,10 @@ def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
     bank.kill(another)
     proven = time.monotonic()
     eventually("another operator leads", lambda: two_operators.leader() not in ("", leader), within=60, every=0.1)
-    measured("another leads, after the machine was lost", f"{time.monotonic() - lost:.1f} s")
+    measured("new leader, after the host was lost", f"{time.monotonic() - lost:.1f} s")
     eventually("a candidate is created", lambda: bank.uids() - before, within=60, every=0.1)
     measured("first candidate created, after the proof", f"{time.monotonic() - proven:.1f} s")
-    measured("first candidate created, after the machine was lost", f"{time.monotonic() - lost:.1f} s")
+    measured("first candidate created, after the host was lost", f"{time.monotonic() - lost:.1f} s")
     attempt = bank.wait_for_winner()
     results = {candidate["volume"]: candidate["result"] for candidate in attempt["candidates"]}
     assert results.pop(volume) not in INTACT_RESULTS
@@ -119,4 +119,4 @@ def test_leader_frozen_past_its_lease_does_not_disrupt_the_recovery_when_it_resu
     deleted_at = time.monotonic()
     two_operators.kubectl.delete("pod", [leader], "--wait=false")
     eventually("another operator leads", lambda: two_operators.leader() not in ("", leader), within=60, every=0.1)
-    measured("another leads, after the leader was told to end", f"{time.monotonic() - deleted_at:.1f} s")
+    measured("new leader, after the leader's pod was deleted", f"{time.monotonic() - deleted_at:.1f} s")

@@ -71,7 +71,7 @@ def test_plugin_opens_a_network_approves_a_loss_refuses_a_fork_and_reopens_the_s
     assert status["attempt"]["winner"]["txID"] in shown
     cli.member_with_external_signer("bob", "open", "--known-service", str(known))
     cli.member_with_external_signer("bob", "submit-share", "--enc-key", cli.file("bob", "enc_privk"))
-    reported = bank.wait_for("all are told of bob's share", lambda s: "at" in _shares(s))
+    reported = bank.wait_for("the status reports bob's share", lambda s: "at" in _shares(s))
     assert _shares(reported)["reportedBy"] == ["bob"]
     cli.member("carol", "submit-share", "--enc-key", cli.file("carol", "enc_privk"), "--connectivity", "forward")
     bank.wait_for_recovered()

@@ -44,7 +44,7 @@ def test_network_recovers_after_restarted_kubelets_reject_running_pods(network: 
     assert {end["evidence"] for end in ended} == {"ContainerTerminated"}
     assert "NeverStarted" not in bank.status_text()
     eventually(
-        "it is told what the machines say",
+        "the status explains the rejection",
         lambda: LABEL in bank.status_text() or "affinity" in bank.status_text(),
         within=90,
     )
@@ -69,7 +69,7 @@ def _wait_for_proven_loss(bank: Network, rejected: list[str]) -> dict[str, Any]:
             bank.kubectl.delete("pod", pods, "--wait=false")
         return bool(status["quorum"]["verdict"] == "Lost")
 
-    return bank.wait_for("both ends are proven", act)
+    return bank.wait_for("both terminations are proven", act)
 
 
 def _reason(bank: Network, node: str) -> str:

@@ -22,9 +22,9 @@ BLOCK_SECONDS = 420
 def terminal(environment: Environment) -> Iterator[Terminal]:
     """A shell in the repository's root, after the remains of earlier tutorial runs are deleted."""
     if os.environ.get("CLUSTER") == "existing":
-        pytest.skip("the tutorial is about the project's own cluster")
+        pytest.skip("the tutorial needs the local test cluster")
     if os.environ.get("CCF_VERSION", "") not in ("", str(DEFAULT)):
-        pytest.skip(f"the tutorial builds an image of its own, which plays {DEFAULT}")
+        pytest.skip(f"the tutorial builds its own image, which simulates {DEFAULT}")
     shutil.rmtree(ROOT / "build" / "tutorial", ignore_errors=True)
     kubectl = environment.setting.kubectl
     kubectl.delete("namespace", [NAMESPACE])

@@ -55,10 +55,10 @@ def test_volume_snapshots_precede_a_recovery_and_a_snapshot_backup_is_restored(
     )
     bank.kubectl.delete("ccfnetwork", [bank.name])
     restored.adopt()
-    restored.wait_for("a person is asked", lambda status: status["reason"] == "ApprovalRequired")
+    restored.wait_for("approval is required", lambda status: status["reason"] == "ApprovalRequired")
     restored.run_approval_command()
     assert restored.wait_for_winner()["winner"]["txID"] == created["txID"]
-    restored.let_members_act_until("it runs", lambda status: status["phase"] == "Running")
+    restored.let_members_act_until("the network runs", lambda status: status["phase"] == "Running")
     assert restored.missing() == []
 
 
@@ -74,7 +74,7 @@ def test_schedule_deletes_old_snapshots_only_after_pruning_is_enabled(
         {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFBackupSchedule", "metadata": {"name": "often"}, "spec": spec}
     )
     eventually(
-        "it says why it keeps all",
+        "an event reports that pruning is refused",
         lambda: "RetentionRefused" in {one["reason"] for one in kubectl.list("events")},
         within=300,
         every=1,
@@ -84,7 +84,11 @@ def test_schedule_deletes_old_snapshots_only_after_pruning_is_enabled(
     environment.set_chart_value("pruneVolumeSnapshots", True)
     try:
         kubectl.run("patch", "ccfbs", "often", "--type=merge", "--patch", '{"spec": {"suspend": true}}')
-        eventually("the older one is gone", lambda: first not in kubectl.names("volumesnapshots,ccfbackups"), within=90)
+        eventually(
+            "the oldest snapshot is deleted",
+            lambda: first not in kubectl.names("volumesnapshots,ccfbackups"),
+            within=90,
+        )
     finally:
         install(environment)
     assert max(kubectl.names("volumesnapshots")) >= second

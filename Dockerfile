@@ -12,8 +12,10 @@ COPY requirements.lock /build/requirements.lock
 RUN python3 -m pip install --no-cache-dir --disable-pip-version-check --root-user-action ignore --only-binary :all: \
       --no-compile --require-hashes --target /opt/ccf-operator --requirement /build/requirements.lock
 # Remove the Kubernetes client's generated models, which are two thirds of the installed size. The client imports them
-# only on use, and the operator uses plain JSON instead.
-RUN cd /opt/ccf-operator && rm -rf bin kubernetes/docs && for part in kubernetes/client kubernetes/aio/client; do \
+# only on use, and the operator uses plain JSON instead. Also remove botocore's service models, because backups use only
+# its request signer.
+RUN cd /opt/ccf-operator && rm -rf bin botocore/data kubernetes/docs \
+    && for part in kubernetes/client kubernetes/aio/client; do \
       find $part/models $part/api -name '*.py' ! -name __init__.py | xargs rm -f; done
 COPY operator/ccf_operator /opt/ccf-operator/ccf_operator
 # Keep the image reproducible. The file modes do not depend on the checkout's umask. Hash-based bytecode does not depend

@@ -89,6 +89,7 @@ def plugin() -> bytes:
         _python(*into, "--require-hashes", "--only-binary", ":all:", "-r", str(ROOT / "hack/requirements/plugin.lock"))
         _python(*into, "--no-deps", "--no-index", "--find-links", str(work), f"kubectl-ccf=={version()}")
         shutil.rmtree(site / "bin", ignore_errors=True)
+        shutil.rmtree(site / "botocore/data")  # The request signer does not need the service models.
         for name in _INSTALLER_FILES:
             for file in site.glob(f"*.dist-info/{name}"):
                 file.unlink()

@@ -66,7 +66,7 @@ class _RawConnection:
         self._client = client
 
     def send(self, _what, method, url, headers, body) -> Response:
-        response = self._client.request(method, url, headers=headers, content=b"".join(body))
+        response = self._client.request(method, url, headers=headers, content=body)
         return response.status_code, dict(response.headers), response.content
 
 
@@ -91,7 +91,7 @@ def serving_gcs(s3_endpoint: str) -> Iterator[GcsStandIn]:
             existing = s3.send("", "GET", key, {}, {"range": "bytes=0-0"})
             if existing[0] == 404:
                 return existing
-        return s3.send("", request.method, key, query, headers, [request.body])
+        return s3.send("", request.method, key, query, headers, request.body)
 
     with client, serving(answer) as stand_in.endpoint:
         yield stand_in

@@ -85,5 +85,5 @@ def create_locked_bucket(endpoint: str, bucket: str, default_days: int | None = 
             f"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>{rule}</ObjectLockConfiguration>"
         )
         checksum = {"content-md5": base64.b64encode(hashlib.md5(body.encode()).digest()).decode()}
-        requests.send("the default retention", "PUT", "", {"object-lock": ""}, checksum, [body.encode()])
+        requests.send("the default retention", "PUT", "", {"object-lock": ""}, checksum, body.encode())
     return requests

@@ -11,11 +11,10 @@ from datetime import UTC, datetime, timedelta
 import obstore
 import pytest
 
-from ccf_operator.backup import s3_requests
 from ccf_operator.backup.listing import list_location
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import NotRestored, restore
-from ccf_operator.backup.s3_versions import earlier_versions
+from ccf_operator.backup.s3_listing import earlier_versions
 from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import verify_stored
@@ -187,10 +186,7 @@ def test_a_wrong_region_is_named(endpoint, keys):
 
 @pytest.mark.parametrize("hours", [-1, 1])
 def test_a_wrong_clock_is_named(endpoint, monkeypatch, hours):
-    class WrongClock:
-        now = staticmethod(lambda _zone: datetime.now(UTC) + timedelta(hours=hours))
-
-    monkeypatch.setattr(s3_requests, "datetime", WrongClock)
+    monkeypatch.setattr("botocore.auth.get_current_datetime", lambda: datetime.now(UTC) + timedelta(hours=hours))
     with pytest.raises(StoreFailed) as failed:
         earlier_versions(requests_to(endpoint, BUCKET), "", "")
     assert failed.value.failure is Failure.CLOCK_SKEW, failed.value

@@ -27,8 +27,6 @@ DISTRIBUTIONS = {
     "yaml": "pyyaml",
     "quickjs": "quickjs-ng",
     "pydantic_core": "pydantic",
-    "h11": "httpx",
-    "httpcore": "httpx",
     "prometheus_client": "prometheus-client",
 }
 """Modules that are installed through a distribution with another name."""

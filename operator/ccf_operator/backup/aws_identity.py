@@ -49,7 +49,7 @@ class WorkloadIdentity:
             "WebIdentityToken": Path(os.environ["AWS_WEB_IDENTITY_TOKEN_FILE"]).read_text(),
         }
         headers = {"content-type": "application/x-www-form-urlencoded"}
-        found = parse_xml(_WHAT, self._connection.send(_WHAT, "POST", url, headers, [urlencode(form).encode()])[1])
+        found = parse_xml(_WHAT, self._connection.send(_WHAT, "POST", url, headers, urlencode(form).encode())[1])
         key_id, secret = (required_text(_WHAT, found, name) for name in ("AccessKeyId", "SecretAccessKey"))
         return key_id, secret, found.findtext(".//{*}SessionToken")
 

@@ -13,10 +13,9 @@ from obstore.store import S3Store
 
 from ccf_operator.backup import bucket_settings, http_options
 from ccf_operator.backup.aws_identity import WorkloadIdentity
-from ccf_operator.backup.s3_listing import list_objects
+from ccf_operator.backup.s3_listing import earlier_versions, list_objects
 from ccf_operator.backup.s3_requests import Connection, Credentials, SignedRequests
 from ccf_operator.backup.s3_uploads import Md5Uploader
-from ccf_operator.backup.s3_versions import earlier_versions
 from ccf_operator.backup.store_client import LibraryUploader, StoreClient
 from ccf_operator.contract.backup_order import Location
 

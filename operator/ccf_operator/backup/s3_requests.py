@@ -1,21 +1,23 @@
 """Signs and sends the few S3 requests that the storage library cannot send.
 
 The library cannot list versions, send `Content-MD5`, or add a header to only the first request of a multipart upload.
+
+botocore only signs the requests. Its client needs 20 MB more memory, and has its own rules for proxies, CA certificates
+and credentials. The image and the plugin omit the service models that the client needs.
 """
 
 from __future__ import annotations
 
-import hashlib
-import hmac
 import ipaddress
 import ssl
+import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, urlencode, urlsplit
 from xml.etree import ElementTree
 
 from ccf_operator.backup.store_errors import StoreFailed, request_failed
@@ -31,6 +33,9 @@ Credentials = Mapping[str, Any]
 
 _MAX_RESPONSE = 16 << 20
 _MAX_RETRIES = 10
+_PIECE = 1 << 16
+_IMPORTING = threading.Lock()
+"""botocore has import cycles, so concurrent first requests could otherwise see an incomplete module."""
 
 
 class Connection:
@@ -41,7 +46,7 @@ class Connection:
         self._clients: dict[str | None, httpx.Client] = {}
 
     def send(
-        self, what: str, method: str, url: str, headers: Mapping[str, str], body: Sequence[bytes] = ()
+        self, what: str, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
     ) -> tuple[httpx.Headers, bytes]:
         """Return the headers and the body of a successful response. Repeat the request after a temporary failure."""
         deadline, retries = time.monotonic() + self._retry_timeout, 0
@@ -56,15 +61,17 @@ class Connection:
             retries += 1
 
     def _send_once(
-        self, what: str, method: str, url: str, headers: Mapping[str, str], body: Sequence[bytes]
+        self, what: str, method: str, url: str, headers: Mapping[str, str], body: bytes
     ) -> tuple[httpx.Headers, bytes]:
         import httpx  # Most backups send no such request, and the import costs time and memory.
 
         if method in ("PUT", "POST"):
-            headers = {**headers, "content-length": str(sum(map(len, body)))}
+            headers = {**headers, "content-length": str(len(body))}
+        # httpx keeps a request until the next garbage collection. An exhausted generator does not keep the body.
+        pieces = (body[start : start + _PIECE] for start in range(0, len(body), _PIECE)) if body else None
         content = bytearray()
         try:
-            with self._client(url).stream(method, url, headers=headers, content=body or None) as response:
+            with self._client(url).stream(method, url, headers=headers, content=pieces) as response:
                 for piece in response.iter_bytes():
                     content += piece
                     if len(content) > _MAX_RESPONSE:
@@ -120,41 +127,20 @@ class SignedRequests:
         self._connection, self._url, self._region, self._credentials = connection, url, region, credentials
 
     def send(
-        self,
-        what: str,
-        method: str,
-        key: str,
-        query: Mapping[str, str],
-        headers: Mapping[str, str],
-        body: Sequence[bytes] = (),
+        self, what: str, method: str, key: str, query: Mapping[str, str], headers: Mapping[str, str], body: bytes = b""
     ) -> tuple[httpx.Headers, bytes]:
-        """Send a request for an object, or for the bucket if `key` is empty. The names in `headers` are lowercase."""
+        """Send a request for an object, or for the bucket if `key` is empty."""
+        with _IMPORTING:
+            from botocore import auth, awsrequest, config, credentials  # Imported late, like httpx.
+
         url = urlsplit(f"{self._url}/{quote(key)}" if key else self._url)
-        parameters = "&".join(f"{name}={quote(value, safe='')}" for name, value in sorted(query.items()))
-        credentials, now = self._credentials(), f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
-        payload = "UNSIGNED-PAYLOAD" if url.scheme == "https" else _sha256(*body)
-        signed = {**headers, "host": url.netloc, "x-amz-date": now, "x-amz-content-sha256": payload}
-        if credentials["token"]:
-            signed["x-amz-security-token"] = credentials["token"]
-        names, scope = ";".join(sorted(signed)), f"{now[:8]}/{self._region}/s3/aws4_request"
-        lines = "".join(f"{name}:{' '.join(signed[name].split())}\n" for name in sorted(signed))
-        request = "\n".join((method, url.path or "/", parameters, lines, names, payload))
-        signature = f"AWS4{credentials['secret_access_key']}".encode()
-        to_sign = f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{_sha256(request.encode())}"
-        for part in (now[:8], self._region, "s3", "aws4_request", to_sign):
-            signature = hmac.digest(signature, part.encode(), "sha256")
-        signed["authorization"] = (
-            f"AWS4-HMAC-SHA256 Credential={credentials['access_key_id']}/{scope}, SignedHeaders={names}, "
-            f"Signature={signature.hex()}"
-        )
-        return self._connection.send(what, method, url._replace(query=parameters).geturl(), signed, body)
-
-
-def _sha256(*pieces: bytes) -> str:
-    digest = hashlib.sha256()
-    for piece in pieces:
-        digest.update(piece)
-    return digest.hexdigest()
+        url = url._replace(path=url.path or "/", query=urlencode(query, quote_via=quote))
+        request = awsrequest.AWSRequest(method, url.geturl(), {**headers, "host": url.netloc}, body)
+        request.context["client_config"] = config.Config(s3={"payload_signing_enabled": url.scheme != "https"})
+        current = self._credentials()
+        keys = credentials.Credentials(current["access_key_id"], current["secret_access_key"], current["token"])
+        auth.S3SigV4Auth(keys, "s3", self._region).add_auth(request)
+        return self._connection.send(what, method, request.url, dict(request.headers), body)
 
 
 def parse_xml(what: str, content: bytes) -> ElementTree.Element:

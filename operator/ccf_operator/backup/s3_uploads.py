@@ -5,10 +5,11 @@ from __future__ import annotations
 import base64
 import hashlib
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from html import escape
+from io import BytesIO
 
 from ccf_operator.backup.s3_requests import SignedRequests, parse_xml, required_text
 from ccf_operator.backup.store_client import PARALLEL, PART
@@ -23,9 +24,9 @@ class Md5Uploader:
 
     def put(self, path: str, content: bytes, exclusive: bool) -> None:
         """See `Uploader.put`."""
-        headers = {**self._headers, **_md5([content]), **({"if-none-match": "*"} if exclusive else {})}
+        headers = {**self._headers, **_md5(content), **({"if-none-match": "*"} if exclusive else {})}
         try:
-            self._requests.send(path, "PUT", self._prefix + path, {}, headers, [content])
+            self._requests.send(path, "PUT", self._prefix + path, {}, headers, content)
         except StoreFailed as error:
             if exclusive and error.status == 412:
                 raise FileExistsError(path) from None
@@ -37,7 +38,7 @@ class Md5Uploader:
         _, created = self._requests.send(path, "POST", key, {"uploads": ""}, self._headers)
         upload = {"uploadId": required_text(path, parse_xml(path, created), "UploadId")}
 
-        def send_part(number: int, part: Sequence[bytes]) -> str:
+        def send_part(number: int, part: bytes) -> str:
             headers, _ = self._requests.send(path, "PUT", key, upload | {"partNumber": str(number)}, _md5(part), part)
             return f"<Part><PartNumber>{number}</PartNumber><ETag>{escape(headers.get('etag', ''))}</ETag></Part>"
 
@@ -51,7 +52,7 @@ class Md5Uploader:
                         sent.append(sending.popleft().result())
                 sent += (one.result() for one in sending)
             document = f'<CompleteMultipartUpload xmlns="{_NAMESPACE}">{"".join(sent)}</CompleteMultipartUpload>'
-            self._requests.send(path, "POST", key, upload, {}, [document.encode()])
+            self._requests.send(path, "POST", key, upload, {}, document.encode())
         except Exception:
             with suppress(StoreFailed):
                 self._requests.send(path, "DELETE", key, upload, {})
@@ -61,19 +62,16 @@ class Md5Uploader:
 _NAMESPACE = "http://s3.amazonaws.com/doc/2006-03-01/"
 
 
-def _parts(pieces: Iterator[bytes]) -> Iterator[list[bytes]]:
-    part: list[bytes] = []
+def _parts(pieces: Iterator[bytes]) -> Iterator[bytes]:
+    part = BytesIO()
     for piece in pieces:
-        part.append(piece)
-        if sum(map(len, part)) >= PART:
-            yield part
-            part = []
-    if part:
-        yield part
+        part.write(piece)
+        if part.tell() >= PART:
+            yield part.getvalue()
+            part = BytesIO()
+    if part.tell():
+        yield part.getvalue()
 
 
-def _md5(pieces: Sequence[bytes]) -> dict[str, str]:
-    digest = hashlib.md5(usedforsecurity=False)
-    for piece in pieces:
-        digest.update(piece)
-    return {"content-md5": base64.b64encode(digest.digest()).decode()}
+def _md5(content: bytes) -> dict[str, str]:
+    return {"content-md5": base64.b64encode(hashlib.md5(content, usedforsecurity=False).digest()).decode()}

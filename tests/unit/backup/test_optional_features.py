@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import base64
+import gc
 import hashlib
 import json
+import re
+import sys
 from datetime import timedelta
 
 import pytest
@@ -12,7 +15,7 @@ import pytest
 from ccf_operator.backup.manifest import load
 from ccf_operator.backup.object_store import Corrupted
 from ccf_operator.backup.opening import open_store
-from ccf_operator.backup.s3_requests import proxy_for
+from ccf_operator.backup.s3_requests import Connection, proxy_for
 from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_report import Failure
@@ -175,6 +178,25 @@ def test_an_incomplete_workload_identity_is_refused(s3, tmp_path, monkeypatch, v
     monkeypatch.setenv(variable, s3.endpoint)
     with pytest.raises(ValueError, match="identity"):
         open_store(s3.location(), tmp_path)
+
+
+def test_signed_requests_ignore_aws_settings_and_load_no_service_model(s3, opened, monkeypatch):
+    monkeypatch.delattr("botocore.loaders.JSONFileLoader.load_file")  # The image and the plugin have no models.
+    for name in ("AWS_PROFILE", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_DEFAULT_REGION"):
+        monkeypatch.setenv(name, "other")
+    assert opened(region="my_region").earlier_versions("backups/") == []
+    (request,) = s3.requests
+    assert re.search(r"Credential=a-key/\d+/my_region/s3/", request.headers["authorization"])
+    assert request.headers["x-amz-content-sha256"] == hashlib.sha256(b"").hexdigest()
+
+
+def test_an_uploaded_part_is_released_without_a_garbage_collection(s3, request):
+    gc.disable()
+    request.addfinalizer(gc.enable)
+    connection, references = Connection({"read_timeout": timedelta(seconds=60)}, timedelta(0)), sys.getrefcount(LARGE)
+    connection.send("a part", "PUT", f"{s3.endpoint}/backups/part", {}, LARGE)
+    remaining = sys.getrefcount(LARGE)
+    assert remaining == references
 
 
 def test_virtual_hosted_requests_name_the_bucket_in_the_host(s3, opened, volume, large):

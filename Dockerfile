@@ -28,6 +28,11 @@ LABEL org.opencontainers.image.title="ccf-operator" \
       org.opencontainers.image.description="Runs CCF networks on Kubernetes and recovers them after a majority of their nodes is lost"
 # The operator's helper pods run `python`, but Debian provides only `python3`.
 RUN command -v python || ln -s "$(command -v python3)" /usr/local/bin/python
+# python:slim has no bytecode for the standard library, and a read-only container cannot cache it. Without this step,
+# every `stage` container in a recovery would compile the modules that it imports.
+RUN PYTHONHASHSEED=0 python3 -B -m compileall -q -f --invalidation-mode unchecked-hash \
+      -x '/(site-packages|idlelib|lib2to3|pydoc_data|tests?|tkinter|turtledemo)/' \
+      "$(python3 -B -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 COPY --from=packages /opt/ccf-operator /opt/ccf-operator
 ENV PYTHONPATH=/opt/ccf-operator PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
 WORKDIR /opt/ccf-operator

@@ -19,6 +19,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
 from ccf_operator.domain.governance.snapshots import makes_snapshots_within, supports_snapshot_requests
+from ccf_operator.domain.nodes.scrubbing import backlog_seqno, present_check
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import MARK_INTERVAL, next_confirmation
 from ccf_operator.domain.requeue import STEADY, requeue_after
@@ -48,6 +49,8 @@ class SteadyNetwork:
     mark: HighWaterMark
     confirm_at: datetime | None = None
     """When a reconcile must confirm the mark for a standing approval, even if nothing has changed."""
+    scrub_at: int | None = None
+    """The committed seqno, beyond the mark, at which a reconcile must start a scrub."""
 
 
 def opinion(consensus: ConsensusDetails) -> ConsensusDetails:
@@ -77,7 +80,9 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     if not steady or len(steady) != len(nodes):
         return None
     due = next_confirmation(context)
-    return SteadyNetwork(steady, status.high_water_mark, due and max(due, context.now + MARK_INTERVAL))
+    backlogs = (backlog_seqno(context.spec, present_check(status, record)) for record in records)
+    scrub_at = min((it for it in backlogs if it is not None and it > status.high_water_mark.tx_id.seqno), default=None)
+    return SteadyNetwork(steady, status.high_water_mark, due and max(due, context.now + MARK_INTERVAL), scrub_at)
 
 
 def only_maintains(effects: tuple[Effect, ...]) -> bool:

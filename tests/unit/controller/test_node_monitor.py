@@ -15,6 +15,7 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.response_parsing import parse_consensus
 from ccf_operator.controller.networks.node_monitor import NodeMonitor
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
+from ccf_operator.model.txid import TxID
 from unit.ccf.recorded_node import Answer, Served, serve
 from unit.domain.given import OLD, at
 
@@ -150,6 +151,14 @@ async def test_last_commit_before_a_pause_requests_a_reconcile_once_the_mark_is_
         async with asyncio.timeout(10), watch.watching(steady_network(served, seen_at=at(0)), lambda: False):
             await changed.wait()
     assert node.asked == 5
+
+
+@pytest.mark.parametrize(("seqno", "seconds", "expected"), [(100, 6, True), (99, 6, False), (100, 4, False)])
+def test_due_scrub_requests_a_reconcile_as_soon_as_the_mark_can_advance(seqno, seconds, expected):
+    mark = HighWaterMark(tx_id=TxID(2, 10), service="key", seen_at=at(0))
+    committed = mark.model_copy(update={"tx_id": TxID(2, seqno)})
+    watch = NodeMonitor(lambda: None, clock=lambda: at(seconds), committed=committed)
+    assert watch.is_mark_old(SteadyNetwork((), mark, scrub_at=100)) is expected
 
 
 async def test_commit_of_another_service_requests_no_reconcile(tmp_path: Path) -> None:

@@ -19,6 +19,7 @@ from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, refusal
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.controller.observe.observer import Clock, now
+from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID
@@ -111,7 +112,8 @@ class NodeMonitor:
         committed, mark = self.committed, network.mark
         if committed is None or committed.service != mark.service or committed.tx_id <= mark.tx_id:
             return False
-        return self.clock() - mark.seen_at > MARK_AGE
+        is_scrub_due = network.scrub_at is not None and committed.tx_id.seqno >= network.scrub_at
+        return self.clock() - mark.seen_at > (MARK_INTERVAL if is_scrub_due else MARK_AGE)
 
     async def _is_unchanged(self, node: _MonitoredNode, network: SteadyNetwork) -> bool:
         """Return whether a node reports the same state as in the last reconcile. New commits are not a change."""

@@ -30,9 +30,9 @@ from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.volume_use import (
     capacity_of,
+    growth_step,
     has_grown_since,
     known_ledger_bytes,
-    snapshot_spacing,
     transactions_left,
 )
 from ccf_operator.domain.observation import PodView
@@ -50,7 +50,7 @@ The clock matters because CCF checks certificates, tokens and proposals against 
 """
 
 MIN_INTERVAL = timedelta(minutes=10)
-"""The minimum time between two scrubs of a volume whose ledger is growing."""
+"""The minimum time between two scrubs of a volume, unless its ledger grows quickly (see `backlog_seqno`)."""
 
 SCRUB_DEGRADED_AFTER = timedelta(hours=1)
 """How long a network must be degraded before scrubbing resumes. By then, it has usually healed or begun a recovery."""
@@ -287,11 +287,13 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             continue  # Kubernetes does not schedule pods that use a missing or terminating PVC.
         check, since = present_check(context.status, record), record.joined_at or record.planned_at
         pause = MIN_INTERVAL if check is None or check.problem is None else INTERVAL_AFTER_PROBLEM
-        if check is not None and context.now - check.at < min(storage.scrub_interval, pause):
+        backlog = backlog_seqno(context.spec, check)
+        has_backlog = backlog is not None and committed >= backlog
+        if check is not None and not has_backlog and context.now - check.at < min(storage.scrub_interval, pause):
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
-        # A recovery reads a short ledger quickly. For a long ledger, keep the unverified part below one tenth.
-        grown = committed - before >= max(snapshot_spacing(context.spec.snapshots, check), before // 10)
+        # Small transactions cause snapshots long before they cause a backlog, and a scrub fetches and prunes those.
+        grown = has_backlog or committed - before >= max(context.spec.snapshots.tx_count, before // 10)
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
         grown = grown and not _yields_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
@@ -311,6 +313,22 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             whole = whole or (check is not None and check.damage is not None)
             # Nothing is removed right after a recovery, because an administrator may still need the old generations.
             yield _with_removals(context, record) if due else ScrubVolume(node=record.name, whole=whole)
+
+
+def backlog_seqno(spec: CCFNetworkSpec, check: LedgerCheck | None) -> int | None:
+    """Return the seqno at which a volume has so much unverified data that it is scrubbed without a pause, or None.
+
+    A recovery would have to verify that data first. The limit grows with the ledger, so that even a fast writer causes
+    few scrubs. Before the first `check`, the size of the transactions is unknown.
+    """
+    if not is_scrubbed(spec.storage):
+        return None
+    if check is None:
+        return spec.snapshots.tx_count
+    if check.problem is not None or check.damage is not None or check.committed is None:
+        return None
+    step = growth_step(check)
+    return check.committed.seqno + step if step is not None else None
 
 
 def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:

@@ -161,14 +161,18 @@ def transactions_left(check: LedgerCheck) -> int | None:
 
 
 def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None) -> int:
-    """Return the number of transactions between snapshots: `txCount`, or fewer if the transactions are large.
+    """Return the number of transactions between snapshots: `txCount`, or fewer if the transactions are large."""
+    return min(snapshots_spec.tx_count, growth_step(check) or snapshots_spec.tx_count)
 
-    The spacing is lowered so that the ledger grows by about a target size between two snapshots. The target is the
-    largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four times the size of a snapshot. The last
-    one matters when a snapshot is as large as the ledger, because frequent snapshots then save no time and fill the
-    volumes.
+
+def growth_step(check: LedgerCheck | None) -> int | None:
+    """Return how many transactions of average size add enough bytes to justify a snapshot and a scrub, if known.
+
+    That is the largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four times the size of a
+    snapshot. The last one matters when a snapshot is as large as the ledger, because frequent snapshots then save no
+    time and fill the volumes.
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
-        return snapshots_spec.tx_count
+        return None
     growth = max(LEAST_GROWTH, check.ledger_bytes // 20, 4 * (check.snapshot_bytes or 0))
-    return min(snapshots_spec.tx_count, max(1, growth * check.up_to.seqno // check.ledger_bytes))
+    return max(1, growth * check.up_to.seqno // check.ledger_bytes)

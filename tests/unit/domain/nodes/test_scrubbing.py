@@ -126,6 +126,23 @@ def test_ledger_with_large_entries_is_scrubbed_after_fewer_transactions(committe
     assert changes(network(large, large, committed=committed), after=600) == expected
 
 
+@pytest.mark.parametrize(
+    ("megabytes", "committed", "fields", "expected"),
+    [
+        pytest.param(1000, 1063, {}, [], id="less than 64 MiB"),
+        pytest.param(1000, 1064, {}, [ScrubVolume("a")], id="64 MiB"),
+        pytest.param(10_000, 1049, {}, [], id="less than a twentieth of a large ledger"),
+        pytest.param(10_000, 1050, {}, [ScrubVolume("a")], id="a twentieth of a large ledger"),
+        pytest.param(1, 9000, {}, [], id="many small transactions"),
+        pytest.param(1000, 9000, {"problem": "The pod did not start."}, [], id="after a failed scrub"),
+        pytest.param(1000, 9000, {"damage": "A file is damaged."}, [], id="damaged"),
+    ],
+)
+def test_large_unverified_part_is_scrubbed_without_a_pause(megabytes, committed, fields, expected):
+    last = check(committed="2.1000", up_to="2.1000", ledger_bytes=megabytes << 20, **fields)
+    assert changes(network(last, last, committed=committed), after=1) == expected
+
+
 def test_only_one_volume_is_scrubbed_at_a_time() -> None:
     assert changes(network(committed=500), scrubber()) == []
 

@@ -31,6 +31,12 @@ def test_healthy_network_is_idle() -> None:
     assert len(found.nodes) == 3
 
 
+@pytest.mark.parametrize(("interval", "expected"), [("24h", 5000), ("0s", None)])
+def test_idle_network_wakes_for_its_first_scrub_unless_scrubbing_is_disabled(interval, expected):
+    world = idle_network(snapshots={"txCount": 5000}, storage={"scrubInterval": interval})
+    assert steady(world).scrub_at == expected
+
+
 @pytest.mark.parametrize(
     "happens",
     [

@@ -75,6 +75,7 @@ class _Entries:
     def __init__(self, files: Sequence[LedgerFile]) -> None:
         self._files = [(file, file.last if file.last is not None else _end(file)) for file in files]
         self.end = max((last for _, last in self._files), default=0)
+        self._ranges = _merged((file.first, last) for file, last in self._files)
 
     def digest(self, seqno: int) -> bytes:
         """Return the digest of the entry at this seqno."""
@@ -86,13 +87,19 @@ class _Entries:
 
     def cover(self, file: LedgerFile) -> bool:
         """Return whether these files hold every seqno that `file` holds."""
-        seqno, last = file.first, file.last if file.last is not None else _end(file)
-        while seqno <= last:
-            reached = max((end for other, end in self._files if other.first <= seqno <= end), default=0)
-            if not reached:
-                return False
-            seqno = reached + 1
-        return True
+        last = file.last if file.last is not None else _end(file)
+        return last < file.first or any(start <= file.first and last <= end for start, end in self._ranges)
+
+
+def _merged(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Join the ranges of seqnos that overlap or touch. Each range includes both of its ends."""
+    merged: list[tuple[int, int]] = []
+    for first, last in sorted(ranges):
+        if merged and first <= merged[-1][1] + 1:
+            merged[-1] = merged[-1][0], max(merged[-1][1], last)
+        else:
+            merged.append((first, last))
+    return merged
 
 
 def _end(file: LedgerFile) -> int:

@@ -2,7 +2,7 @@
 # and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-reader bench-rollout bench-backup bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -139,6 +139,9 @@ bench: $(STAMP) ## Compare the recovery time of the operator, of member agents a
 
 bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB)
 	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE))
+
+bench-fresh-ledger: $(STAMP) ## Compare a recovery directly after a burst of writes with that of an empty ledger. SIZE=10GB (default 1GB)
+	$(BIN)/python -m e2e.bench.fresh_ledger $(if $(SIZE),--size $(SIZE))
 
 bench-reader: $(STAMP) ## Compare the ledger reader with PyPI's ccf 7 and with the checkout in EARLIER_OPERATOR. Needs no cluster
 	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed

@@ -57,34 +57,40 @@ class Result:
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
     """Measure the time from the loss of quorum until the service is open, with a ledger of `size` bytes."""
-    empties = []
-    for _ in range(EMPTY_RUNS):
-        with new_network(environment) as network:
-            network.open().write(5)
-            empties.append(_recover(network))
-    empty = sorted(empties, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
-    yield f"empty, the median of {_seconds_until_open(empties)}: {_describe(empty)}"
+    empty, summary = recover_empty_ledgers(environment)
+    yield summary
     tail = tail_of(size)
     cached = cached_ledger(environment, size - tail)
     with new_network(environment) as network:
         open_by_adoption(network, cached, (LEDGER, SNAPSHOTS))
         write_tail_after_snapshot(network, tail)
-        long = _recover(network)
-        yield f"with snapshots: {_describe(long)}"
+        long = timed_recovery(network)
+        yield f"with snapshots: {describe(long)}"
         later = _recover_again(network)
         held = max(_used(network, claim) for claim in network.volumes())
     yield f"the recoveries right after it, with next to nothing after the last snapshot: {_seconds_until_open(later)}"
     yield f"the fullest volume after {IN_A_ROW} recoveries: {held / long.ledger:.2f} of the ledger (aim: 1.3)"
     with earlier_operator(environment), new_network(environment) as network:
         _open_without_snapshots(network, cached, tail)
-        baseline = _recover(network)
-    yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {_describe(baseline)}"
+        baseline = timed_recovery(network)
+    yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {describe(baseline)}"
     took = long.took[Milestone.OPEN]
     compared = "the earlier build (aim for 1 GB: 0.30)" if EARLIER else "this build without snapshots (no aim)"
     yield f"loss to open: {took / baseline.took[Milestone.OPEN]:.2f} of that of {compared}"
     yield f"loss to open: {took / empty.took[Milestone.OPEN]:.2f} of that of the empty ledger (aim: 1.5)"
     yield f"written to a joiner's volume: {long.written / long.ledger:.2f} of the ledger (aim: 0.1)"
     yield f"peak memory of the winner: {long.memory / long.ledger:.2f} of the ledger (aim: 0.4, or 300 MB)"
+
+
+def recover_empty_ledgers(environment: Environment) -> tuple[Result, str]:
+    """Recover several almost empty ledgers. Return the median result, and a line that describes it."""
+    results = []
+    for _ in range(EMPTY_RUNS):
+        with new_network(environment) as network:
+            network.open().write(5)
+            results.append(timed_recovery(network))
+    median = sorted(results, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
+    return median, f"empty, the median of {_seconds_until_open(results)}: {describe(median)}"
 
 
 def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
@@ -103,7 +109,7 @@ def _recover_again(network: Network) -> list[Result]:
     for done in range(1, IN_A_ROW):
         network.let_members_recover(ADOPTIONS + done, within=300)
         network.write(5)
-        results.append(_recover(network))
+        results.append(timed_recovery(network))
     network.let_members_recover(ADOPTIONS + IN_A_ROW, within=300)
     return results
 
@@ -112,7 +118,8 @@ def _seconds_until_open(results: Sequence[Result]) -> str:
     return ", ".join(f"{found.took[Milestone.OPEN]:.1f}" for found in results) + " s until open"
 
 
-def _describe(found: Result) -> str:
+def describe(found: Result) -> str:
+    """Return one line with the sizes and the milestones of a recovery."""
     steps = ", ".join(
         f"{milestone.value} {found.took[milestone]:.1f}" for milestone in Milestone if milestone in found.took
     )
@@ -122,7 +129,8 @@ def _describe(found: Result) -> str:
     )
 
 
-def _recover(network: Network) -> Result:
+def timed_recovery(network: Network) -> Result:
+    """Kill a majority of the nodes, and measure the recovery."""
     os.sync()  # Otherwise, the recovery waits for the ledger to be flushed to disk.
     primary = network.primary()
     backups = sorted(set(network.trusted()) - {primary})

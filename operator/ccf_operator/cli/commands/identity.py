@@ -43,7 +43,7 @@ async def cert(target: Target, previous: Previous = False, output: Output = Form
 
 async def _from_service(target: Target, previous: bool) -> tuple[str, str]:
     async with open_url_session(target) as session:
-        found, rows = session.expected.certificate, session.access.describe(session)
+        found, rows = session.expected.certificate, session.access.describe(session.expected)
         if previous:
             if (earlier := await previous_identity(session)) is None:
                 raise Failure(Exit.NOT_NOW, _NEVER_RECOVERED, "Omit --previous.")

@@ -269,7 +269,7 @@ async def _sign(
             confirmation.confirm("Sign and send this?", "You declined, so nothing was signed.", skip_prompt=signing.yes)
             if not signing.yes:  # the network may have changed while the prompt was open
                 if actions := await proposal_messages.supported_actions(session, request.request):
-                    proposal_messages.recheck_actions(await session.access.refresh(session), actions)
+                    proposal_messages.recheck_actions(await session.refreshed(), actions)
                 await require_allowed(connected, request.request, policy)
             nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
     if signing.output is not Format.TEXT:

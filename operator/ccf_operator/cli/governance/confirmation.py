@@ -19,7 +19,9 @@ from ccf_operator.cli.sessions.session import Session
 
 def show_service(out: Console, session: Session) -> None:
     """Show the service's identities and the results of the safety checks. Raises Failure (UNSAFE) if a check failed."""
-    print_sections(out, titled("Service", labelled_values(session.access.describe(session))), checks(session.checks))
+    print_sections(
+        out, titled("Service", labelled_values(session.access.describe(session.expected))), checks(session.checks)
+    )
     session.require_safe()
 
 
@@ -77,5 +79,5 @@ async def deliver(out: Console, session: Session, member: str, request: Request,
     answer = await (session.send(message) if is_share else session.post(message))
     out.print(Text.assemble(("✓ ", "good"), outcome(request, answer.body)), soft_wrap=True)
     if is_share and answer.body is not None:
-        await session.access.report_share(out, session, answer.body, member)
+        await session.access.report_share(out, session.expected.key, answer.body, member)
     return SigningResult(request, answer)

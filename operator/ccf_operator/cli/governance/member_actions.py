@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from ccf_operator.ccf.governance import messages
+from ccf_operator.ccf.governance.actions import since_yesterday
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import proposal_messages
@@ -71,7 +72,7 @@ def build_withdrawal(proposal_id: str) -> Build:
 async def build_trust(session: Session, member: str) -> SigningRequest | str:
     """Build a proposal that trusts pending nodes and removes terminated ones, or a message if there are none."""
     await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
-    actions = await session.access.node_changes(session)
+    actions = session.access.node_changes(await proposal_messages.node_rows(session), since_yesterday(session.now()))
     if isinstance(actions, str):
         return actions
     return await proposal_messages.propose_or_vote(session, actions, member)

@@ -7,19 +7,17 @@ own statements. The rest of the member commands do not depend on which one is in
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from rich.console import Console
 
 from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.txid import TxID
-
-if TYPE_CHECKING:
-    from ccf_operator.cli.sessions.session import Session
 
 
 class NoLog(Exception):
@@ -51,7 +49,7 @@ class Access(Protocol):
     def unreachable(self, why: str) -> Failure:
         """Return the failure for a node that does not respond."""
 
-    def describe(self, session: Session) -> list[tuple[str, str]]:
+    def describe(self, expected: Expected) -> list[tuple[str, str]]:
         """Return the labelled values that identify the service to a member."""
 
     def require_no_hold(self) -> None:
@@ -69,8 +67,11 @@ class Access(Protocol):
     def reported_shares(self, service_key: str) -> SharesStatus | None:
         """Return the shares that members have reported to the operator, if that is known."""
 
-    async def node_changes(self, session: Session) -> list[Action] | str:
-        """Return the actions for `trust`, or a message if there are none. Raises Failure."""
+    def node_changes(self, rows: Sequence[NodeRow], since: str) -> list[Action] | str:
+        """Return the actions for `trust`, or a message if there are none. Raises Failure.
+
+        `rows` is the service's table of nodes. The certificates of new nodes are valid from `since`.
+        """
 
     async def member_names(self) -> Mapping[str, str]:
         """Map member IDs to the names in the network's spec, as far as they are known."""
@@ -78,11 +79,11 @@ class Access(Protocol):
     async def node_log(self, node_id: str) -> str:
         """Return the start of a node's log. Raises NoLog."""
 
-    async def read_view(self, session: Session, ask: Iterable[TxID]) -> ServiceView:
+    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
         """Read the service from the session's node. Raises the errors of `member.reading`."""
 
-    async def report_share(self, out: Console, session: Session, reply: Mapping[str, Any], member: str) -> None:
+    async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Tell the operator and the other members about a submitted share, if that is possible."""
 
-    async def refresh(self, session: Session) -> Session:
-        """Return the session with what the operator expects now. Raises Failure."""
+    async def refresh(self, expected: Expected) -> tuple[Access, Expected]:
+        """Return an up-to-date copy, and the service that the operator expects now. Raises Failure."""

@@ -10,11 +10,10 @@ from typing import Any
 from rich.console import Console
 
 from ccf_operator.api.governance_status import SharesStatus
-from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.transport import ProvenTransport
-from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.node_responses import NodeAnswers, NodeRow
 from ccf_operator.ccf.pinned_tls import EndorsedPeer
 from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.cluster.connectivity import NoRoute, Route, Routes, routes
@@ -24,9 +23,8 @@ from ccf_operator.cli.cluster.node_queries import query_nodes
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
-from ccf_operator.cli.governance.proposal_messages import node_rows
 from ccf_operator.cli.sessions import service
-from ccf_operator.cli.sessions.access import NoLog
+from ccf_operator.cli.sessions.access import Access, NoLog
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Expected, check, expected_service, recovered_up_to
@@ -76,12 +74,12 @@ class ClusterAccess:
     def unreachable(self, why: str) -> Failure:
         return _unreachable(why)
 
-    def describe(self, session: Session) -> list[tuple[str, str]]:
+    def describe(self, expected: Expected) -> list[tuple[str, str]]:
         status, reported = self.network.status, self.answers.network
         rows = [("Network", f"{self.network.name}  in namespace {self.network.namespace}")]
         if reported is not None:
             rows.append(("Service key", grouped(reported.service_key)))
-        if session.expected.recovered_from is not None:
+        if expected.recovered_from is not None:
             rows.append(("Previous service key", grouped(self.answers.previous_identity_key or "none")))
         if (attempt := status.attempt) is not None and attempt.winner is not None:
             rows.append(("Recovered up to", recovered_up_to(reported.create_tx_id if reported is not None else None)))
@@ -109,11 +107,11 @@ class ClusterAccess:
         written = self.network.status.governance
         return written.shares if written is not None and written.service == service_key else None
 
-    async def node_changes(self, session: Session) -> list[Action] | str:
+    def node_changes(self, rows: Sequence[NodeRow], since: str) -> list[Action] | str:
         """Return the actions that trust and remove nodes, or else those that clean up after terminated joiners."""
-        network, rows = self.network, await node_rows(session)
+        network = self.network
         states = {row.node_id: row.status for row in rows}
-        actions = node_changes.node_changes(network.status, states, gov_api.since_yesterday(session.now()))
+        actions = node_changes.node_changes(network.status, states, since)
         if actions := actions or node_changes.row_removals(network.status, network.name, network.uid, rows):
             return actions
         if (rollout := network.status.rollout) is not None and rollout.waiting:
@@ -136,19 +134,19 @@ class ClusterAccess:
         except KubectlFailed as error:
             raise NoLog(f"the plugin cannot read the log of pod {pod}: {error}") from error
 
-    async def read_view(self, session: Session, ask: Iterable[TxID]) -> ServiceView:
+    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
         async with connect(f"https://{self.address}") as connection:
             found = connection.summary
-            if (found.node_id, found.identity.key) != (session.node_id, session.expected.key):
+            if (found.node_id, found.identity.key) != (self.answers.node_id, service_key):
                 raise Untrusted(f"node {found.node_id[:8]} of service {found.identity.key[:8]} responded instead")
             return await read_view(connection, ask)
 
-    async def report_share(self, out: Console, session: Session, reply: Mapping[str, Any], member: str) -> None:
-        await share_report.report_share(out, self.kubectl, self.network, session.expected.key, reply, member)
+    async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
+        await share_report.report_share(out, self.kubectl, self.network, service_key, reply, member)
 
-    async def refresh(self, session: Session) -> Session:
+    async def refresh(self, expected: Expected) -> tuple[Access, Expected]:
         network = await load(self.kubectl, self.network.name)
-        return replace(session, access=replace(self, network=network), expected=expected_service(network))
+        return replace(self, network=network), expected_service(network)
 
 
 @asynccontextmanager

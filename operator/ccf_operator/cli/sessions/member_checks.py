@@ -71,7 +71,7 @@ async def with_opening_checks(session: Session, policy: Policy | None) -> Sessio
     ask = [witnessed.tx_id] if witnessed is not None and witnessed.tx_id is not None else []
     with session.explaining_errors():
         try:
-            view = await session.access.read_view(session, ask)
+            view = await session.access.read_view(session.expected.key, ask)
         except (Incomplete, Unreachable) as error:
             problem = f"The plugin cannot read everything that the checks of a recovered service need: {error}"
             if not session.bad and (known.is_strict or policy is not None):

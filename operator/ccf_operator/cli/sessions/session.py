@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from ccf_operator.ccf.governance.gov_api import (
@@ -75,6 +75,11 @@ class Session:
         self.require_safe()
         if self.unconfirmed is not None:
             raise self.unconfirmed
+
+    async def refreshed(self) -> Session:
+        """Return the session with what the operator expects now. Raises Failure."""
+        access, expected = await self.access.refresh(self.expected)
+        return replace(self, access=access, expected=expected)
 
     async def get(self, path: str) -> Any:
         """Read an endpoint that needs no authentication. Raises Failure if the request fails."""

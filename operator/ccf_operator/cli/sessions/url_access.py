@@ -16,6 +16,7 @@ from rich.console import Console
 from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.response_parsing import parse_previous_identity
 from ccf_operator.ccf.states import NodeStatus, ServiceState
 from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
@@ -23,8 +24,7 @@ from ccf_operator.cli.arguments.target import FIND_NODE_IDS, Target
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.proposal_check import foreign_node, opening_problem
-from ccf_operator.cli.governance.proposal_messages import node_rows
-from ccf_operator.cli.sessions.access import NoLog
+from ccf_operator.cli.sessions.access import Access, NoLog
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding, recovered_up_to
@@ -70,12 +70,12 @@ class UrlAccess:
     def unreachable(self, why: str) -> Failure:
         return _not_ready(self.target, why)
 
-    def describe(self, session: Session) -> list[tuple[str, str]]:
+    def describe(self, expected: Expected) -> list[tuple[str, str]]:
         summary = self.connection.summary
         rows = [("Address", self.target.url or ""), ("Status", printable_line(summary.status, 40))]
         rows.append(("Service key", grouped(summary.identity.key)))
-        if session.expected.recovered_from is not None:
-            rows.append(("Previous service key", grouped(session.expected.recovered_from)))
+        if expected.recovered_from is not None:
+            rows.append(("Previous service key", grouped(expected.recovered_from)))
             rows.append(("Recovered up to", recovered_up_to(summary.create_tx_id)))
         return rows
 
@@ -101,9 +101,9 @@ class UrlAccess:
     def reported_shares(self, service_key: str) -> SharesStatus | None:
         return None
 
-    async def node_changes(self, session: Session) -> list[Action] | str:
-        rows = {row.node_id: row.status for row in await node_rows(session)}
-        return named_node_changes(self.target.trust, self.target.remove, rows, gov_api.since_yesterday(session.now()))
+    def node_changes(self, rows: Sequence[NodeRow], since: str) -> list[Action] | str:
+        states = {row.node_id: row.status for row in rows}
+        return named_node_changes(self.target.trust, self.target.remove, states, since)
 
     async def member_names(self) -> Mapping[str, str]:
         return {}
@@ -111,14 +111,14 @@ class UrlAccess:
     async def node_log(self, node_id: str) -> str:
         raise NoLog("its log is in the cluster. Ask the cluster administrator for it, and pass it with --node-log.")
 
-    async def read_view(self, session: Session, ask: Iterable[TxID]) -> ServiceView:
+    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
         return await read_view(self.connection, ask)
 
-    async def report_share(self, out: Console, session: Session, reply: Mapping[str, Any], member: str) -> None:
+    async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Do nothing, because the report is a Kubernetes Event."""
 
-    async def refresh(self, session: Session) -> Session:
-        return session
+    async def refresh(self, expected: Expected) -> tuple[Access, Expected]:
+        return self, expected
 
 
 def named_node_changes(

@@ -156,6 +156,11 @@ class Ended(StatusModel):
         "was not watching.",
     )
 
+    @property
+    def has_all_writes(self) -> bool:
+        """Return whether the volume is known to have everything that the process wrote."""
+        return self.disk_kept or bool(self.durable)
+
     @model_validator(mode="before")
     @classmethod
     def _sync_never_ran(cls, data: Any) -> Any:

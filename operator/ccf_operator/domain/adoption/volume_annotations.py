@@ -101,7 +101,7 @@ def _write_risk(record: NodeRecord) -> WriteRisk | None:
 def _disk_kept(status: NetworkStatus, record: NodeRecord) -> bool:
     ended = None if lacks_ledger(record) or may_commit_before_writing(status, record.node_id or "") else record.ended
     is_reported = ended is not None and ended.evidence is TerminationEvidence.CONTAINER_TERMINATED
-    return ended is not None and is_reported and (ended.disk_kept or bool(ended.durable))
+    return ended is not None and is_reported and ended.has_all_writes
 
 
 def _cached_on(record: NodeRecord) -> Machine | None:

@@ -132,7 +132,7 @@ def _can_rule_out_loss(context: ReadOnlyContext) -> bool:
 
 def _will_have_all_writes(record: NodeRecord) -> bool:
     if record.ended is not None:
-        return record.ended.disk_kept or bool(record.ended.durable)
+        return record.ended.has_all_writes
     return is_synchronous(record) or (record.machine is not None and record.machine.boot_id is not None)
 
 

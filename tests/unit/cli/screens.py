@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.screen import screen
 from unit.cli.phases import ObservedNetwork
 
@@ -12,3 +15,8 @@ def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:
     with out.capture() as captured:
         out.print(screen(observed.network, observed.node_answers, observed.now, flags), crop=False)
     return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
+
+
+def advised_commands(network: Network, *flags: str) -> list[str]:
+    """Return the commands in the screen's "Next" section."""
+    return [command for part in advise(network, flags) if isinstance(part, Commands) for command, _ in part.commands]

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.recovery_plan import plan
 from unit.cli.documented import parse
 from unit.cli.phases import WORLDS, observe
+from unit.cli.screens import advised_commands
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted({*(ROOT / "docs").rglob("*.md")} - {ROOT / "docs/reference/cli.md"})
@@ -43,7 +43,7 @@ def test_suggested_commands_parse(name: str, monkeypatch: pytest.MonkeyPatch) ->
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
     network = observe(WORLDS[name]()).network
     flags = ["--namespace", "prod", "--context", "x y"]
-    commands = [*advise(network, flags).commands, *plan(network, flags).choices]
-    for command, _ in commands:
+    commands = [*advised_commands(network, *flags), *(command for command, _ in plan(network, flags).choices)]
+    for command in commands:
         if not command.startswith("kubectl taint "):
             parse(command.removeprefix("kubectl ccf "))

@@ -12,7 +12,7 @@ from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.views.advice import NOBODY, advise
+from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.recovery_plan import RecoveryPlan, plan, render, render_start_effects
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.decide import decide
@@ -133,9 +133,8 @@ def test_no_decision_is_possible_while_volumes_are_read(wording) -> None:
             made_by(observed.network, None, None)
         assert raised.value.code is Exit.NOT_NOW
         assert raised.value.fix == wording
-    advice = advise(observed.network)
-    assert (advice.who, advice.commands) == (NOBODY, ())
-    assert advice.what == wording
+    [advice] = advise(observed.network)
+    assert advice.plain == wording
 
 
 def test_a_started_recovery_can_be_cancelled_until_nodes_are_terminated() -> None:

@@ -1,12 +1,13 @@
-"""Derives the "Next" section of the status screen: what happens next, who must act, and which commands to run."""
+"""Adapts the operator's `status.nextStep` for the "Next" section of the status screen."""
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Sequence
-from dataclasses import dataclass
 
-from ccf_operator.api.governance_status import GovernanceStatus
+from rich.text import Text
+
 from ccf_operator.api.node_status import PodState
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
@@ -14,13 +15,12 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
-from ccf_operator.domain.presentation.member_instructions import opening, yet_to_submit
-from ccf_operator.kube.parsing import OUT_OF_SERVICE_TAINT
+from ccf_operator.cli.display.output import Commands
+from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME, taint_command
+from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
-NOBODY = "nobody"
-NAMED_IN_TEXT = ""
-"""The value of `Advice.who` if the text of the advice already names who must act."""
 MEMBERS = "the members"
 ON_CALL = "an administrator"
 
@@ -32,114 +32,49 @@ _AUTOMATIC_STEPS = {
 }
 
 
-@dataclass(frozen=True)
-class Advice:
-    """Describes who must act and what to do. Each command is paired with a short note on its purpose."""
-
-    who: str
-    what: str
-    commands: tuple[tuple[str, str], ...] = ()
-
-
-def advise(network: Network, flags: Sequence[str] = ()) -> Advice:
-    """Return the advice for the network's current phase. The kubectl `flags` are appended to each command."""
-
-    def command(*words: str) -> str:
-        return plugin_command(*words, *flags)
-
-    name, status = network.name, network.status
-    phase, governance = status.phase, status.governance
-    required = status.required_action
-    kind = required.kind if required is not None else None
-    if kind is ActionKind.OPEN_SERVICE:
-        late = governance.members.not_active if governance is not None else ["every member"]
-        return Advice(
-            MEMBERS,
-            "Each member must acknowledge the service state once. The members then vote to open the service, one at "
-            "a time, until a majority has voted.",
-            (
-                *([(command("ack", name), f"Run once by {', '.join(late)}.")] if late else []),
-                (command("open", name), _voters(governance) or "Run by members until it opens."),
-            ),
-        )
-    if kind is ActionKind.SUBMIT_SHARES:
-        return Advice(
-            MEMBERS,
-            "The members have accepted the recovered service. Recovery members must now submit their shares so that "
-            "the service can decrypt its ledger.",
-            (
-                (
-                    command("submit-share", name),
-                    f"Run by {names}."
-                    if (names := ", ".join(yet_to_submit(governance)))
-                    else "Run by recovery members until the threshold is reached.",
-                ),
-            ),
-        )
-    if kind is ActionKind.ACCEPT_SERVICE:
-        return Advice(
-            MEMBERS,
-            "The members must accept the recovered service, one at a time, until a majority has voted. Recovery "
-            "members must then submit their shares.",
-            (
-                (command("open", name), _voters(governance) or "Checks the service, then prompts you."),
-                (command("submit-share", name), "Recovery members run this afterwards."),
-            ),
-        )
-    if kind is ActionKind.DECIDE:
-        return Advice(
-            ON_CALL,
-            "The operator needs your decision. Review the recovery plan, the possible data loss and your options.",
-            ((command("recovery", "plan", name), "Lists each option with its command."),),
-        )
-    if status.orphaned_volumes is not None and any(volume.being_read for volume in status.orphaned_volumes.volumes):
-        return Advice(NOBODY, sentence(status.next_step))
-    if status.start is not None and status.start.ending_since is None:
-        return Advice(
-            NOBODY,
-            "An administrator has started a recovery. The operator terminates the nodes and then recovers the "
-            "service from their volumes.",
-            ((command("recovery", "abort", name), "Cancels it, until node termination starts."),),
-        )
-    if phase in _AUTOMATIC_STEPS and required is None:
-        return Advice(NOBODY, _AUTOMATIC_STEPS[phase])
-    if required is not None and required.actor is Actor.MEMBERS:
-        step = (command("proposals", name), "Lists the open proposals.")
-        if kind is ActionKind.VOTE_ON_PROPOSAL and required.targets:
-            step = (command("vote", name, required.targets[0][:8], "yes"), "Shows the proposal, then prompts you.")
-        elif kind is ActionKind.TRUST_OR_REMOVE_NODES and required.command is not None:
-            step = (command("trust", name), "The first member proposes the change. The others vote for it.")
-        # If the text ends with the same command, show only the plugin's version, which has the user's own flags.
-        text, _, last_line = status.next_step.rpartition("\n")
-        without_flags = step[0].removesuffix(shlex.join(flags)).strip()
-        is_repeated = bool(text) and last_line.strip().startswith(f"{without_flags} ")
-        return Advice(NAMED_IN_TEXT, text if is_repeated else status.next_step, (step,))
-    if kind is ActionKind.RELEASE_MACHINES and (machines := out_of_service_commands(network, flags)):
-        return Advice(
-            ON_CALL,
-            "Check whether the Kubernetes nodes that host the unresponsive CCF nodes are still running. The operator "
-            "cannot tell whether an unreachable Kubernetes node is permanently lost. Taint a Kubernetes node only if "
-            "it is permanently shut down. Never taint one that may still be running.",
-            (
-                *machines,
-                (
-                    command("recovery", "start", name),
-                    "If you cannot wait: terminates all CCF nodes and recovers from their volumes.",
-                ),
-            ),
-        )
-    # This does not depend on `required`, because a blocked network can have a next step that is optional.
-    if status.next_step:
-        return Advice(ON_CALL, sentence(status.next_step))
-    return Advice(NOBODY, "No action is required.")
+def advise(network: Network, flags: Sequence[str] = ()) -> list[Text | Commands]:
+    """Return who must act, and the operator's instructions with the user's kubectl `flags` in their commands."""
+    status, required = network.status, network.status.required_action
+    text = re.sub(rf"\n{re.escape(WITHOUT_PLUGIN)}\n.*", "", status.next_step)
+    if required is None:
+        return _adapted(text or _AUTOMATIC_STEPS.get(status.phase, "No action is required."), network, flags)
+    if required.command is not None and "kubectl " not in text:  # previous operator releases can omit the command
+        text += f"\n{required.command}"
+    parts: list[Text | Commands] = [
+        Text(f"For {MEMBERS if required.actor is Actor.MEMBERS else ON_CALL}:", style="ask")
+    ]
+    if required.kind is ActionKind.DECIDE:
+        plan = plugin_command("recovery", "plan", network.name, *flags)
+        parts += [Text("First review your options and the possible data loss:"), Commands(((plan, ""),))]
+    return parts + _adapted(text, network, flags)
 
 
-def _voters(governance: GovernanceStatus | None) -> str:
-    """Return a note that names the members who have not voted to open the service, or "" if none are known."""
-    one = opening(governance) if governance is not None else None
-    return (
-        f"Votes missing on proposal {one.id[:8]}…: {', '.join(one.missing)}." if one is not None and one.missing else ""
-    )
+def _adapted(text: str, network: Network, flags: Sequence[str]) -> list[Text | Commands]:
+    if taints := out_of_service_commands(network, flags):
+        text = text.replace(f". {REPLACE_NAME}", ":")
+    parts = paragraphs(sentence(text))
+    for position, part in enumerate(parts):
+        if isinstance(part, Commands):
+            [(command, note)] = part.commands
+            is_template = taints and command == taint_command()
+            parts[position] = Commands(
+                taints if is_template else ((with_flags(command, network.namespace, flags), note),)
+            )
+    return parts
+
+
+def with_flags(command: str, namespace: str, flags: Sequence[str]) -> str:
+    """Make a command from the status of a network in `namespace` use the cluster that the user selected."""
+    pairs = zip(flags[::2], flags[1::2], strict=True)
+    cluster = [word for pair in pairs if pair[0] != "--namespace" for word in pair]
+
+    def adapt(found: re.Match[str]) -> str:
+        if found["plugin"]:  # kubectl accepts no flags before the name of a plugin
+            return f"{found['plugin']} {shlex.join(flags)}".rstrip()
+        return found["quoted"] or f"{kubectl_command(*cluster)} "
+
+    plugin = rf"(?P<plugin>kubectl ccf [^|&;]*?) -n {re.escape(namespace)}(?!\S)"
+    return re.sub(rf"(?P<quoted>'[^']*')|{plugin}|kubectl (?!ccf )", adapt, command)
 
 
 def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:
@@ -156,8 +91,4 @@ def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tup
     last_seen_running = (r for r in status.nodes if r.name in silent and r.state is PodState.RUNNING)
     unreachable = [r for r in last_seen_running if not (r.silence and r.silence.machine_ready)]
     machines = [r.machine.name for r in unreachable if r.machine is not None]
-    taint = f"{OUT_OF_SERVICE_TAINT}=nodeshutdown:NoExecute"
-    return tuple(
-        (kubectl_command("taint", "node", it, taint, *flags), f"Only if {it} is permanently shut down.")
-        for it in machines
-    )
+    return tuple((taint_command(it, flags=flags), f"Only if {it} is permanently shut down.") for it in machines)

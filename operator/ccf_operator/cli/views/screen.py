@@ -19,7 +19,7 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import by_number, lineage, shorten, since
 from ccf_operator.cli.display.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
 from ccf_operator.cli.display.status_text import labelled_paragraphs, paragraphs
-from ccf_operator.cli.views.advice import NAMED_IN_TEXT, NOBODY, advise
+from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.attempt_view import attempt_section, history_section
 from ccf_operator.cli.views.governance_view import Governance, governance_status_section, members_section
 from ccf_operator.domain.presentation.conditions import ConditionType
@@ -108,11 +108,9 @@ def _warnings(network: Network) -> list[RenderableType]:
 
 
 def _next_step_section(network: Network, flags: Sequence[str]) -> RenderableType:
-    advice = advise(network, flags)
-    who = [Text(f"For {advice.who}:", style="ask")] if advice.who not in (NOBODY, NAMED_IN_TEXT) else []
     runbook = runbook_of(network.status.phase, network.status.reason)
     page = [Text.assemble(("Runbook: ", "dim"), runbook.path)] if runbook is not None else []
-    return titled("Next", *who, *paragraphs(advice.what), Commands(advice.commands), *page)
+    return titled("Next", *advise(network, flags), *page)
 
 
 def _quorum(network: Network, now: datetime) -> RenderableType:

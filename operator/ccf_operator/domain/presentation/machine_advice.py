@@ -25,21 +25,23 @@ from ccf_operator.model.command_lines import kubectl_command
 LIST_CONTAINERS = "crictl ps --name ccf"
 """The command that lists the running CCF containers on a Kubernetes node."""
 LIST_WITH_STAGING = "crictl ps --name 'ccf|stage'"
+REPLACE_NAME = "Replace NAME with its name:"
 
 
-def _taint(effect: str) -> str:
-    return kubectl_command("taint", "node", "NAME", f"node.kubernetes.io/out-of-service=nodeshutdown:{effect}")
+def taint_command(machine: str = "NAME", effect: str = "NoExecute", flags: Sequence[str] = ()) -> str:
+    """Return the command that declares a Kubernetes node out of service."""
+    return kubectl_command("taint", "node", machine, f"node.kubernetes.io/out-of-service=nodeshutdown:{effect}", *flags)
 
 
 def _declare_lost(condition: str) -> Step:
-    return Step(f"{condition}, delete its Node object or taint it. Replace NAME with its name:", _taint("NoExecute"))
+    return Step(f"{condition}, delete its Node object or taint it. {REPLACE_NAME}", taint_command())
 
 
 def _declare_terminated(condition: str) -> Step:
     return Step(
         f"{condition}, taint the Kubernetes node to declare that the containers have terminated. Remove the taint "
         "afterwards. Replace NAME with the name of the Kubernetes node:",
-        _taint("NoSchedule"),
+        taint_command(effect="NoSchedule"),
     )
 
 

@@ -16,6 +16,8 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import NetworkCommands
 
+WITHOUT_PLUGIN = "Without the plugin, run:"
+
 
 @dataclass(frozen=True)
 class Step:
@@ -30,7 +32,7 @@ class Step:
     """The plain kubectl command that creates the same CCFRecoveryDecision as the `kubectl ccf` command."""
 
     def __str__(self) -> str:
-        alternative = f"Without the plugin, run:\n{self.without_plugin}" if self.without_plugin else None
+        alternative = f"{WITHOUT_PLUGIN}\n{self.without_plugin}" if self.without_plugin else None
         return "\n".join(filter(None, (self.text, self.command, alternative)))
 
 

@@ -9,29 +9,23 @@ from fractions import Fraction
 
 _UNITS = {
     "": Decimal(1),
-    "m": Decimal("0.001"),
+    **{unit: Decimal(1000) ** -power for power, unit in enumerate("mun", 1)},
     **{unit: Decimal(1000) ** power for power, unit in enumerate("kMGTPE", 1)},
     **{f"{unit}i": Decimal(1024) ** power for power, unit in enumerate("KMGTPE", 1)},
 }
-_QUANTITY = re.compile(r"([0-9]+(?:\.[0-9]+)?)([a-zA-Z]*)")
+_QUANTITY = re.compile(r"\+?([0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE]([-+]?[0-9]{1,2})|([a-zA-Z]*))")
 
 
 def to_bytes(quantity: str) -> int | None:
-    """Return a quantity in bytes, rounded up, or None if it is invalid or uses an exponent."""
-    found = _QUANTITY.fullmatch(quantity)
-    if found is None or found[2] not in _UNITS:
-        return None
-    return math.ceil(Decimal(found[1]) * _UNITS[found[2]])
-
-
-_ANY_QUANTITY = re.compile(r"\+?([0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE]([-+]?[0-9]{1,2})|([a-zA-Z]*))")
-_ALL_UNITS = {**_UNITS, "u": Decimal("1e-6"), "n": Decimal("1e-9")}
+    """Return a quantity in bytes, rounded up, or None if it is invalid or negative."""
+    value = parse_quantity(quantity)
+    return None if value is None else math.ceil(value)
 
 
 def parse_quantity(quantity: int | str) -> Fraction | None:
     """Return the exact value of any quantity, such as `250m` or `1e9`, or None if it is invalid or negative."""
-    found = _ANY_QUANTITY.fullmatch(str(quantity))
-    if found is None or (unit := _ALL_UNITS.get(found[3] or "")) is None:
+    found = _QUANTITY.fullmatch(str(quantity))
+    if found is None or (unit := _UNITS.get(found[3] or "")) is None:
         return None
     return Fraction(Decimal(f"{found[1]}e{found[2] or 0}")) * Fraction(unit)
 

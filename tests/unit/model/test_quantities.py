@@ -14,7 +14,7 @@ from ccf_operator.model.quantities import readable_size, to_bytes
         ("1500m", 2),
         ("7", 7),
         ("", None),
-        ("12e6", None),
+        ("12e6", 12_000_000),
         ("10 Gi", None),
     ],
 )

@@ -20,11 +20,11 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.connections.url_access import open_url_session
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
 from ccf_operator.cli.sessions.service import ServiceFinding
-from ccf_operator.cli.sessions.url_access import open_url_session
 from ccf_operator.member.agent_state import Stage, State, Stored, Successor
 from ccf_operator.member.connection import connect
 from ccf_operator.member.findings import CheckName

@@ -6,7 +6,7 @@ from typing import Any
 
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.cluster.kubectl import Kubectl
-from ccf_operator.cli.sessions.cluster_access import ClusterAccess
+from ccf_operator.cli.connections.cluster_access import ClusterAccess
 from ccf_operator.cli.sessions.session import Session
 
 

@@ -18,9 +18,9 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.app import run
 from ccf_operator.cli.cluster import connectivity
+from ccf_operator.cli.connections import cluster_access
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import confirmation, member_actions
-from ccf_operator.cli.sessions import cluster_access
 from ccf_operator.model.identity import key_fingerprint
 from members import generate_operator_member
 from simulator import identity, tls

@@ -19,11 +19,12 @@ from hypothesis import strategies as st
 from ccf_operator.ccf.governance import cose, messages
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.manifest_file import read_objects
-from ccf_operator.cli.arguments.options import Format, ServiceOptions
+from ccf_operator.cli.arguments.options import ServiceOptions
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.commands import external
 from ccf_operator.cli.display import terminal
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import identity
@@ -31,6 +32,7 @@ from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, r
 from ccf_operator.cli.governance.proposal_check import proposal_problem
 from ccf_operator.cli.governance.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.governance.signing import Then
+from ccf_operator.cli.sessions.knowledge import load_service_certificate
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.inputs import limits
 from saved_forms import certificate_for, private_pem, saved_pem, saved_text, seeded
@@ -96,7 +98,7 @@ def test_any_saved_form_of_a_certificate_and_key_gives_the_same_member(saved, ce
     assert (
         member.member_id == identity.load_certificate(saved(certificate)).member_id == messages.member_id(CERTIFICATE)
     )
-    assert identity.load_service_certificate(saved(certificate)) == CERTIFICATE
+    assert load_service_certificate(saved(certificate)) == CERTIFICATE
 
 
 @seeded

@@ -7,7 +7,6 @@ import functools
 import inspect
 from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, fields, is_dataclass
-from enum import StrEnum
 from pathlib import Path
 from typing import Annotated, Any, get_type_hints
 
@@ -18,20 +17,13 @@ from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.member.connection import parse_url
 
 _CLUSTER = "Cluster options"
 _MEMBER = "Member options"
 _SERVICE = "Node options"
-
-
-class Format(StrEnum):
-    """Lists the output formats."""
-
-    TEXT = "text"
-    JSON = "json"
-    YAML = "yaml"
 
 
 NetworkName = Annotated[

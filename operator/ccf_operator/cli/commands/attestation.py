@@ -8,11 +8,12 @@ from rich.console import RenderableType
 
 from ccf_operator.attestation.verifier import Outcome
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.cli.arguments.options import AttestationOptions, Format, Output, ServiceOptions, on_service
+from ccf_operator.cli.arguments.options import AttestationOptions, Output, ServiceOptions, on_service
 from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.connections.member_session import session_of
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions.member_session import session_of
 from ccf_operator.cli.sessions.node_attestation import AttestedNode, Attester
 from ccf_operator.model.plurals import counted
 

@@ -13,10 +13,11 @@ from rich.table import Table
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
 from ccf_operator.cli.arguments.manifest_file import read_objects
-from ccf_operator.cli.arguments.options import DryRun, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.locations.backup_address import (

@@ -14,15 +14,16 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.answer_fields import key
 from ccf_operator.ccf.response_parsing import parse
 from ccf_operator.ccf.states import NodeStatus
-from ccf_operator.cli.arguments.options import Format, Known, KnownTxID, Output, ServiceOptions, Witness, on_service
+from ccf_operator.cli.arguments.options import Known, KnownTxID, Output, ServiceOptions, Witness, on_service
 from ccf_operator.cli.arguments.repeated_options import RepeatedOptions
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.connections.url_access import open_url_session
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Commands, Rows, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.knowledge import load_knowledge
-from ccf_operator.cli.sessions.url_access import open_url_session
 from ccf_operator.domain.governance.certificates import describe_renewal_delays, operator_renews
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model.command_lines import plugin_command

@@ -15,10 +15,11 @@ from rich.text import Text
 
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.manifest_file import read_objects
-from ccf_operator.cli.arguments.options import Connectivity, Format, Output, on_cluster
+from ccf_operator.cli.arguments.options import Connectivity, Output, on_cluster
 from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Commands, marked, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure

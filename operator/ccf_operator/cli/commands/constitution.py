@@ -13,18 +13,19 @@ from ccf_operator.ccf.response_parsing import parse_version
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.options import Format, Output, Url, checked_url, on_cluster
+from ccf_operator.cli.arguments.options import Output, Url, checked_url, on_cluster
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import read_text
 from ccf_operator.cli.arguments.version_option import supported_version
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.connections.url_access import open_url_session
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Finding, Verdict, try_constitution
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Rows, marked, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions.url_access import open_url_session
 from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
 

@@ -17,7 +17,6 @@ from ccf_operator.cli.arguments.options import (
     Connectivity,
     DecryptedShare,
     EncryptionKey,
-    Format,
     Known,
     KnownTxID,
     Output,
@@ -31,15 +30,16 @@ from ccf_operator.cli.arguments.options import (
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId, Show
+from ccf_operator.cli.connections.member_session import require_allowed, session_of
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import confirmation, member_actions, proposal_messages
 from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature, tbs_path
+from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.signing import Then, document, follow_up
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
-from ccf_operator.cli.sessions.member_session import require_allowed, session_of
-from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
 
 prepare = typer.Typer(
     no_args_is_help=True,

@@ -6,15 +6,15 @@ from typing import Annotated
 
 import typer
 
-from ccf_operator.cli.arguments.options import Format, Output, on_service
+from ccf_operator.cli.arguments.options import Output, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
-from ccf_operator.cli.display.formatting import grouped
+from ccf_operator.cli.connections.url_access import open_url_session, previous_identity
+from ccf_operator.cli.display.formatting import Format, grouped
 from ccf_operator.cli.display.output import labelled_values, print_sections, titled, write
 from ccf_operator.cli.display.terminal import error_console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions.url_access import open_url_session, previous_identity
 from ccf_operator.inputs.user_keys import certificate_pem
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import BadCertificate, key_fingerprint, load_certificate

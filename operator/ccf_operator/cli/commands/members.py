@@ -20,7 +20,6 @@ from ccf_operator.cli.arguments.options import (
     Certificate,
     DecryptedShare,
     EncryptionKey,
-    Format,
     Out,
     Output,
     RemoveNodes,
@@ -30,16 +29,17 @@ from ccf_operator.cli.arguments.options import (
     on_service,
 )
 from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.connections.member_session import require_allowed, session_of
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Rows, message_console, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.governance import confirmation, consortium, member_actions, proposal_messages
 from ccf_operator.cli.governance.identity import load_certificate, load_member
 from ccf_operator.cli.governance.offline_signing import write_new
+from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.governance.signing import document
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
-from ccf_operator.cli.sessions.member_session import require_allowed, session_of
-from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.cli.views import governance_view
 

@@ -13,12 +13,13 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.manifest_file import read_objects
-from ccf_operator.cli.arguments.options import Format, on_cluster
+from ccf_operator.cli.arguments.options import on_cluster
 from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.arguments.version_option import supported_version
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.cluster.tolerant_reading import UPGRADE
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console
 from ccf_operator.cli.errors import Exit, Failure

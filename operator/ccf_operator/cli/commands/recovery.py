@@ -17,12 +17,12 @@ from rich.text import Text
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.options import DecidingOptions, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.options import DecidingOptions, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.decisions import Decision
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
-from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.formatting import Format, shorten
 from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure

@@ -19,12 +19,13 @@ from rich.console import RenderableType
 
 from ccf_operator import __version__
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.options import Connectivity, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.options import Connectivity, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster import operator_pods
 from ccf_operator.cli.cluster.connectivity import Route, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, escape_controls, plain
 from ccf_operator.cli.errors import Exit, Failure

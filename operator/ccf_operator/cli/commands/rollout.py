@@ -10,10 +10,11 @@ from typing import Annotated, Any
 import typer
 
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.options import DryRun, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster import rollout as patches
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.model import labels

@@ -16,15 +16,16 @@ from ccf_operator.api.compatibility import with_deprecated_fields
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.cli.arguments.options import Connectivity, Format, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.options import Connectivity, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster.connectivity import Route, Routes, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.connections.cluster_access import connect_session
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import redraw, write
 from ccf_operator.cli.display.terminal import console, error_console
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions.cluster_access import connect_session
 from ccf_operator.cli.views.governance_view import Governance, read_ballots
 from ccf_operator.cli.views.screen import screen
 

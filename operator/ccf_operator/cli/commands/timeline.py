@@ -9,9 +9,10 @@ from typing import Annotated
 import typer
 
 from ccf_operator.api.attempt_status import Attempt, AttemptSummary
-from ccf_operator.cli.arguments.options import Format, NetworkName, on_cluster
+from ccf_operator.cli.arguments.options import NetworkName, on_cluster
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import is_safe_to_print, write
 from ccf_operator.cli.display.terminal import console, escape_controls
 from ccf_operator.cli.errors import Exit, Failure

@@ -7,9 +7,10 @@ from typing import Annotated
 import typer
 
 from ccf_operator import __version__
-from ccf_operator.cli.arguments.options import Format, Output, on_cluster
+from ccf_operator.cli.arguments.options import Output, on_cluster
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.cluster.operator_pods import SELECTOR, Lookup, OperatorPod, find_operator
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, escape_controls
 from ccf_operator.cli.errors import Failure

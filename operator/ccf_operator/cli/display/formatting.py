@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from enum import StrEnum
 
 from ccf_operator.model.identity import shorten
 
-__all__ = ["by_number", "clock", "grouped", "lineage", "mebibytes", "shorten", "since", "span"]
+__all__ = ["Format", "by_number", "clock", "grouped", "lineage", "mebibytes", "shorten", "since", "span"]
 
 
 def span(duration: timedelta) -> str:
@@ -65,3 +66,11 @@ def by_number(name: str) -> tuple[int, str]:
 def lineage(generations: list[int]) -> str:
     """Format the generations that together hold a ledger, for example `0+1`."""
     return "+".join(map(str, generations)) if generations else "–"
+
+
+class Format(StrEnum):
+    """Lists the output formats."""
+
+    TEXT = "text"
+    JSON = "json"
+    YAML = "yaml"

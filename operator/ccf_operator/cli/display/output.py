@@ -21,9 +21,8 @@ from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
-from ccf_operator.cli.arguments.options import Format
+from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.terminal import console, error_console, escape_controls
-from ccf_operator.cli.sessions.service import Check, ServiceFinding
 
 
 def write(document: Any, form: Format) -> None:
@@ -53,16 +52,6 @@ def is_safe_to_print(text: str) -> bool:
 def message_console(form: Format) -> Console:
     """Return the console for messages. This is the standard error stream if the output format is JSON or YAML."""
     return console() if form is Format.TEXT else error_console()
-
-
-def checks(found: tuple[Check, ...]) -> RenderableType:
-    """Render the results of the safety checks, one per line."""
-    marks = {ServiceFinding.GOOD: ("✓", "good"), ServiceFinding.DOUBT: ("!", "warn"), ServiceFinding.BAD: ("✗", "bad")}
-    lines = [(*marks[one.finding], one) for one in found]
-    return titled(
-        "Safety checks",
-        *(marked(mark, Text(one.what, style="" if mark == "✓" else style), style) for mark, style, one in lines),
-    )
 
 
 def marked(mark: str, text: str | Text, style: str = "") -> RenderableType:

@@ -5,15 +5,15 @@ from __future__ import annotations
 import sys
 
 import typer
-from rich.console import Console
+from rich.console import Console, RenderableType
 from rich.text import Text
 
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
-from ccf_operator.cli.display.output import checks, labelled_values, marked, print_sections, titled
+from ccf_operator.cli.display.output import labelled_values, marked, print_sections, titled
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.signing import SigningRequest, SigningResult, follow_up, outcome
-from ccf_operator.cli.sessions.service import ServiceFinding
+from ccf_operator.cli.sessions.service import Check, ServiceFinding
 from ccf_operator.cli.sessions.session import Session
 
 
@@ -81,3 +81,13 @@ async def deliver(out: Console, session: Session, member: str, request: Request,
     if is_share and answer.body is not None:
         await session.access.report_share(out, session.expected.key, answer.body, member)
     return SigningResult(request, answer)
+
+
+def checks(found: tuple[Check, ...]) -> RenderableType:
+    """Render the results of the safety checks, one per line."""
+    marks = {ServiceFinding.GOOD: ("✓", "good"), ServiceFinding.DOUBT: ("!", "warn"), ServiceFinding.BAD: ("✗", "bad")}
+    lines = [(*marks[one.finding], one) for one in found]
+    return titled(
+        "Safety checks",
+        *(marked(mark, Text(one.what, style="" if mark == "✓" else style), style) for mark, style, one in lines),
+    )

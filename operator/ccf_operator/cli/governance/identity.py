@@ -47,13 +47,6 @@ def parse_certificate(content: bytes | str, name: str) -> Certificate:
         return read_certificate(content, name)
 
 
-def load_service_certificate(file: Path) -> str:
-    """Return the first certificate in a file as PEM. Raises Failure if the file is invalid."""
-    content = read_bytes(file, "the known service's certificate")
-    with refusing_bad_input():
-        return user_keys.certificate_pem(user_keys.read_certificates(content, name_of(file))[0])
-
-
 def load_member(certificate: Path, key: Path) -> Member:
     """Load a member that signs with a key file. Raises Failure if a file is invalid or the two do not match."""
     public = read_bytes(certificate, "the member's certificate")

@@ -15,10 +15,10 @@ from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.identity import load_encryption_key, read_share
+from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.governance.signing import SigningRequest
 from ccf_operator.cli.sessions.member_checks import require_reserved_share
-from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.sessions.session import Session
 
 Build = Callable[[Session, str], Awaitable[SigningRequest | str]]

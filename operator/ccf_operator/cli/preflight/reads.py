@@ -10,11 +10,11 @@ from dataclasses import dataclass, field
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.operator_pods import Lookup, OperatorPod, find_operator
+from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium
 from ccf_operator.cli.governance.consortium import ConsortiumMember
 from ccf_operator.cli.preflight.findings import Refused
-from ccf_operator.cli.sessions.cluster_access import open_session
 from ccf_operator.model import labels
 
 _CONCURRENT_REQUESTS = 6

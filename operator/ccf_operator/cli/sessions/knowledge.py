@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ccf_operator.cli.arguments.options import ServiceOptions
-from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
+from ccf_operator.cli.arguments.user_files import name_of, read_bytes, read_text, refusing_bad_input
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.identity import load_service_certificate
-from ccf_operator.inputs import limits
+from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import BadInput, parse_json
 from ccf_operator.member.agent_state import State, from_file
+from ccf_operator.member.credentials import Certificate as Certificate
 from ccf_operator.member.findings import CheckName
 from ccf_operator.member.records import Identity, Witnessed
 from ccf_operator.model.identity import key_fingerprint
@@ -72,6 +72,13 @@ def load_knowledge(options: ServiceOptions, *, has_url: bool) -> Knowledge:
         has_url or agent is not None,
         agent,
     )
+
+
+def load_service_certificate(file: Path) -> str:
+    """Return the first certificate in a file as PEM. Raises Failure if the file is invalid."""
+    content = read_bytes(file, "the known service's certificate")
+    with refusing_bad_input():
+        return user_keys.certificate_pem(user_keys.read_certificates(content, name_of(file))[0])
 
 
 def _read_agent_state(file: Path) -> State:

@@ -13,15 +13,16 @@ from ccf_operator.cli.arguments.options import ServiceOptions, checked_url
 from ccf_operator.cli.arguments.repeated_options import RepeatedOptions
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.connectivity import Route
-from ccf_operator.cli.display.output import checks, print_sections
+from ccf_operator.cli.connections.cluster_access import open_session
+from ccf_operator.cli.connections.url_access import open_url_session, unknown_service
+from ccf_operator.cli.display.output import print_sections
 from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.governance.confirmation import checks
+from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_messages import opens_service, supported_actions
-from ccf_operator.cli.sessions.cluster_access import open_session
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
-from ccf_operator.cli.sessions.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.sessions.session import Session
-from ccf_operator.cli.sessions.url_access import open_url_session, unknown_service
 
 
 @asynccontextmanager

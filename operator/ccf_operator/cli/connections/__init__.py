@@ -1,0 +1,1 @@
+"""Opens a member's session with a service, through the cluster or at a URL."""

@@ -6,9 +6,8 @@ import json
 
 import httpx
 
-from ccf_operator.api.backup_cel_rules import SCHEDULE_RULES
 from ccf_operator.api.backup_schedule import CRON_PATTERN
-from ccf_operator.api.cel_rules import PATTERNS
+from ccf_operator.api.cel_rules import PATTERNS, SCHEDULE_RULES
 from ccf_operator.model import labels
 from integration.cel_messages import message_of
 from integration.objects import until

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.api.cel_rules import DECISION_RULES
 from ccf_operator.api.decision import Action
-from ccf_operator.api.decision_cel_rules import DECISION_RULES
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands

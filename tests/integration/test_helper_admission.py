@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.node_status import Command
-from ccf_operator.controller.helper_pod_creation import create_helper_pod
+from ccf_operator.controller.pod_creation import create_helper_pod
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.refusal_reasons import reason_of

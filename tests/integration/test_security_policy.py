@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.network_object import network_ref, spec_of
-from ccf_operator.controller.observe.policy_reader import read_policies
+from ccf_operator.controller.observe.observer import read_policies
 from ccf_operator.inputs.security_policy import ANNOTATION, host_data_of
 from ccf_operator.model import labels, names
 from ccf_operator.render.metadata import owned_metadata

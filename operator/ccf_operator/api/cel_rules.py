@@ -1,5 +1,4 @@
-"""This module holds the CEL rules with which the API server rejects invalid specs and forbidden changes of a
-CCFNetwork.
+"""This module holds the CEL rules with which the API server rejects invalid specs and forbidden changes.
 
 Each message explains how to fix the problem. Rules are keyed by field path, where `.spec.members[]` means each item of
 that list. The rules run only in the API server, so `api.spec` repeats the checks that the Python code relies on.
@@ -475,3 +474,43 @@ PATTERNS: dict[str, str] = {
 def matching(pattern: str) -> Rule:
     """Return the CEL rule that replaces a pattern of the models in the CRD."""
     return Rule(f"self.matches(r'{pattern}')", PATTERNS[pattern])
+
+
+BACKUP_RULES: dict[str, tuple[Rule, ...]] = {
+    ".spec": (Rule("self == oldSelf", "The spec of a CCFBackup cannot be changed. Create a new CCFBackup instead."),),
+    ".spec.destination": LOCATION_RULES,
+}
+
+SCHEDULE_RULES: dict[str, tuple[Rule, ...]] = {
+    ".spec.network": (
+        Rule("self == oldSelf", "The network of a schedule cannot be changed. Create a new CCFBackupSchedule instead."),
+    ),
+    ".spec.schedule": (
+        Rule("!self.contains('TZ=')", "Remove TZ or CRON_TZ from the schedule, and set spec.timeZone instead."),
+    ),
+    ".spec.timeZone": (
+        # getHours fails if the API server does not know the zone. It accepts offsets and local zones, which have no
+        # IANA name.
+        Rule(
+            "!self.contains(':') && !(self in ['Local', 'localtime']) && "
+            "timestamp('2000-01-01T00:00:00Z').getHours(self) >= 0",
+            "Use the IANA name of a time zone, such as Europe/Berlin or Etc/UTC.",
+        ),
+    ),
+    ".spec.destination": LOCATION_RULES,
+}
+
+
+DECISION_RULES: dict[str, tuple[Rule, ...]] = {
+    ".spec": (
+        Rule("self == oldSelf", "The spec of a CCFRecoveryDecision cannot be changed. Create a new decision instead."),
+        Rule(
+            "!(self.action in ['Exclude', 'Pin']) || has(self.volume)",
+            "The actions Exclude and Pin require a volume. Add volume: <name of the PVC>.",
+        ),
+        Rule(
+            "!has(self.volume) || self.action in ['Exclude', 'Pin', 'Adopt']",
+            "Only the actions Exclude, Pin and Adopt accept a volume. Remove volume, or use one of these actions.",
+        ),
+    ),
+}

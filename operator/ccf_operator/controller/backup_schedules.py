@@ -30,7 +30,7 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels
-from ccf_operator.render.scheduled_backup import scheduled_backup
+from ccf_operator.render.backup_pods import scheduled_backup
 from ccf_operator.runtime import logs
 
 SHORTEST_WAIT = 1.0

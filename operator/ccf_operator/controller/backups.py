@@ -20,13 +20,12 @@ from ccf_operator.ccf import node_client
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.version import version_or_none
-from ccf_operator.controller.helper_pod_creation import create_helper_pod
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
-from ccf_operator.domain.backups.incremental import trusted_manifest
+from ccf_operator.controller.pod_creation import create_helper_pod
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, is_busy, record_refusal
 from ccf_operator.domain.backups.origin import has_started, origin_of
 from ccf_operator.domain.backups.plan import (
@@ -37,7 +36,7 @@ from ccf_operator.domain.backups.plan import (
     StartVerifier,
     TakeSnapshot,
 )
-from ccf_operator.domain.backups.records import BackupRecord, verification_results
+from ccf_operator.domain.backups.records import BackupRecord, trusted_manifest, verification_results
 from ccf_operator.domain.backups.sources import primary_of, recovery_seqno
 from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.observation import PodView

@@ -19,11 +19,8 @@ from ccf_operator.domain.requeue import BUSY, requeue_after
 from ccf_operator.domain.steps import (
     decisions,
     first_node,
-    governance,
     kubernetes_objects,
-    network_deletion,
     nodes,
-    obstacles,
     records,
     service,
     status_repair,
@@ -68,9 +65,9 @@ def decide(observation: Observation) -> Plan:
 
     # Obstacles are also reported for a deleted network and for an outdated status.
     deletion = find_deletion(draft)
-    obstacles.update_obstacles(draft, deletion)
+    records.update_obstacles(draft, deletion)
     if observation.deleting:
-        network_deletion.terminate_network(draft, deletion)
+        kubernetes_objects.terminate_network(draft, deletion)
         return _finish(draft, deletion)
 
     # An administrator's decision can forbid the steps below, or answer the question about orphaned volumes.
@@ -97,7 +94,7 @@ def decide(observation: Observation) -> Plan:
     # Exactly one of these manages the nodes: a recovery attempt, a manually started recovery, or scaling.
     outcome = nodes.reconcile_nodes(draft, view, loss)
     # The proposals for the members follow from the plan for the nodes.
-    governance.reconcile_governance(draft, view, outcome)
+    nodes.reconcile_governance(draft, view, outcome)
     # A recovery attempt may have just replaced the service.
     kubernetes_objects.update_announcements(draft, view)
 

@@ -1,4 +1,4 @@
-"""The manifests of the helper pods that copy a ledger to backup storage, verify the copy, and restore it."""
+"""The manifests of scheduled CCFBackups, and of the helper pods that copy, verify and restore a ledger."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
+from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, CopyOptions, Verification
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -260,3 +261,15 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
         extra_labels=identity_labels(source),
         extra_annotations={labels.SPEC_DIGEST: order.digest or ""},
     )
+
+
+def scheduled_backup(namespace: str, schedule: str, spec: CCFBackupScheduleSpec, name: str) -> dict[str, Any]:
+    """Return the CCFBackup. It has no owner reference, because the stored backup outlives the schedule."""
+    copied = spec.model_dump(mode="json", by_alias=True, exclude_none=True, include=set(CopyOptions.model_fields))
+    retention = spec.retention.model_dump(mode="json", by_alias=True)
+    return {
+        "apiVersion": labels.API_VERSION,
+        "kind": labels.BACKUP_KIND,
+        "metadata": {"name": name, "namespace": namespace, "annotations": {labels.STARTED_AS: ""}},
+        "spec": {**copied, "schedule": {"name": schedule, **retention}},
+    }

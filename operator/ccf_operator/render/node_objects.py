@@ -1,14 +1,25 @@
-"""Renders the two objects of a node: its ConfigMap and its pod."""
+"""Renders the two objects of a node: its ConfigMap and its pod.
+
+The ConfigMap has the CCF configuration, the plan for `stage`, and the files that they use.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
+from ccf_operator.api.durability import Durability
+from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
+from ccf_operator.contract import layout
 from ccf_operator.contract.layout import STAGE_FILE
+from ccf_operator.contract.stage_plan import Former, HistoryPlan, StagePlan, dump_plan
+from ccf_operator.domain.spec_digests import node_digest
 from ccf_operator.domain.staging_pods import needs_staging_pod
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from ccf_operator.model.digests import digest
-from ccf_operator.render.config_map import config_map
+from ccf_operator.model.text import to_json
+from ccf_operator.render.ccf_config import config_json
+from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.pod import pod
 from ccf_operator.render.staging_pod import staging_pod
@@ -26,3 +37,100 @@ def node_objects(order: NodeOrder) -> tuple[dict[str, Any], dict[str, Any]]:
     for manifest in (files, node):
         manifest["metadata"]["annotations"][labels.CONFIG_DIGEST] = rendered
     return files, node
+
+
+def config_map(order: NodeOrder) -> dict[str, Any]:
+    """Return the immutable ConfigMap of a node.
+
+    All of its content is public, except for a joiner's transfer token, which is valid until the joiner's volume has the
+    complete ledger. With that token, someone could receive the public part of the ledger, or send the joiner a ledger,
+    which must still pass verification.
+    """
+    return {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "metadata": owned_metadata(
+            order.network,
+            order.record.name,
+            labels={labels.NODE: order.record.name},
+            annotations={labels.SPEC_DIGEST: node_digest(order.record)},
+        ),
+        "immutable": True,
+        "data": {
+            layout.CONFIG_FILE: config_json(order),
+            layout.STAGE_FILE: dump_plan(stage_plan(order)),
+            layout.NODE_DATA_FILE: to_json(
+                {"name": order.record.name, "volume": order.record.volume, "generation": order.record.generation}
+            ),
+            **_files(order),
+        },
+    }
+
+
+def stage_plan(order: NodeOrder) -> StagePlan:
+    """Return the plan for `stage`: the generation to create, the lineage to verify, and the data for its manifest."""
+    record = order.record
+    return StagePlan(
+        network=order.network,
+        volume=record.volume,
+        node=record.name,
+        generation=record.generation,
+        command=record.command,
+        lineage=order.lineage,
+        attempt=record.attempt,
+        planned_at=record.planned_at.isoformat(),
+        possibly_opened=order.possibly_opened,
+        service_certificate=record.service_certificate,
+        recovery_count=order.recovery_count,
+        configuration=order.configuration,
+        least_ledger_bytes=record.least_ledger_bytes,
+        synchronous=order.spec.durability is Durability.SYNCHRONOUS and not order.spec.is_confidential,
+        former=tuple(place for node in order.former for place in _former(node)),
+        history=_history(order, record.history) if record.history is not None else None,
+    )
+
+
+def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
+    return HistoryPlan(
+        least_snapshot=history.least_snapshot,
+        recent_snapshot=history.recent_snapshot,
+        lineage=tuple(history.lineage),
+        service=history.service,
+        until=history.until,
+        required=history.required,
+        joins=history.joins,
+        token=order.history_token if order.record.command is Command.JOIN else "",
+        backfill=bool(history.backfill),
+        snapshot_sources=order.snapshot_sources,
+        chunk_sources=order.chunk_sources,
+        compare_ms=history.compare_ms,
+    )
+
+
+def _former(node: NodeRecord) -> Iterator[Former]:
+    """Yield the addresses at which `stage` checks whether a node of the previous service is still running.
+
+    Both ports are needed. A NetworkPolicy may block the operator interface, and the join interface opens only after the
+    service endorses the node (CCF facts §1).
+    """
+    for port in (names.OPERATOR_PORT, node.join_port):
+        if port is not None:
+            yield Former(node.name, node.node_id or "", node.pod_ip or "", port)
+
+
+def _files(order: NodeOrder) -> dict[str, str]:
+    record = order.record
+    if record.command is Command.JOIN:
+        return {layout.SERVICE_CERTIFICATE_FILE: record.service_certificate or ""}
+    data = order.spec.service_data
+    files = {layout.SERVICE_DATA_FILE: to_json(data)} if data is not None else {}
+    if record.command is Command.RECOVER:
+        return {layout.PREVIOUS_CERTIFICATE_FILE: record.service_certificate or "", **files}
+    files |= {layout.constitution_file(index): text for index, (_, text) in enumerate(order.inputs.constitution)}
+    for index, member in enumerate(order.inputs.members):
+        files[layout.member_certificate(index)] = member.certificate
+        if member.encryption_public_key is not None:
+            files[layout.member_encryption_key(index)] = member.encryption_public_key
+        if member.data is not None:
+            files[layout.member_data(index)] = to_json(member.data)
+    return files

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from pydantic import BaseModel, Field
 
-from ccf_operator.api import cel_rules, crd, decision_cel_rules
+from ccf_operator.api import cel_rules, crd
 from ccf_operator.api.base import Internal
 from ccf_operator.api.owned_keys import field_of
 from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON
@@ -61,7 +61,7 @@ def test_every_field_is_described(definition: Callable[[], dict[str, Any]]) -> N
 def test_every_cel_rule_targets_an_existing_field() -> None:
     assert set(cel_rules.RULES) <= {path for path, _ in _fields(_schema())}
     places = {path for path, _ in _fields(_schema(crd.decision_definition))}
-    assert set(decision_cel_rules.DECISION_RULES) <= places
+    assert set(cel_rules.DECISION_RULES) <= places
 
 
 @EACH_CRD

@@ -1,6 +1,6 @@
 from __future__ import annotations
 
-from ccf_operator.cli.redaction import redact
+from ccf_operator.cli.commands.report import redact
 from members import generate_member
 
 

@@ -7,9 +7,9 @@ import pytest
 
 from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutStatus
 from ccf_operator.cli.cluster.rollout import abort_patch
+from ccf_operator.cli.preflight.checklist import judge_policy
 from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.sample_objects import network_ref, samples
-from ccf_operator.cli.preflight.security_policy import judge_policy
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings, with_policy
 from ccf_operator.inputs.security_policy import ANNOTATION
 from unit.cli.phases import observe, running

@@ -11,7 +11,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptSummary, Timeline
-from ccf_operator.controller.networks.attempt_trace import trace_attempt
+from ccf_operator.controller.networks.reconcile import trace_attempt
 from ccf_operator.domain.presentation.attempt_parts import TITLES
 from ccf_operator.runtime import logs, tracing
 from ccf_operator.runtime.cancellation import cancel_and_wait

@@ -3,7 +3,7 @@ from types import SimpleNamespace
 import pytest
 
 from ccf_operator.api.node_status import Command
-from ccf_operator.controller.helper_pod_creation import create_node_pod
+from ccf_operator.controller.pod_creation import create_node_pod
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.render.pod import pod
 from unit.render.orders import order_of

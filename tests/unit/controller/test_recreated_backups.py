@@ -15,7 +15,7 @@ from ccf_operator.controller.backups import Backups
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
-from ccf_operator.render.scheduled_backup import scheduled_backup
+from ccf_operator.render.backup_pods import scheduled_backup
 from unit.controller.api_server import ApiServer
 from unit.domain.backups.given import network
 from unit.domain.given import START, spec

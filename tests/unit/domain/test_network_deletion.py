@@ -10,7 +10,7 @@ from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView
-from ccf_operator.domain.steps.network_deletion import terminate_network
+from ccf_operator.domain.steps.kubernetes_objects import terminate_network
 from ccf_operator.model import names
 from unit.domain.given import (
     OLD,

@@ -14,7 +14,7 @@ from ccf_operator.api.node_status import Command, LedgerHistory
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.contract import layout
 from ccf_operator.render.ccf_config import config_json
-from ccf_operator.render.config_map import config_map
+from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import ccf_container
 from simulator import config as ccf
 from unit.render.orders import NODE, order_of

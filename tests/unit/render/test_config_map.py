@@ -9,7 +9,7 @@ import pytest
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.contract.stage_plan import parse_plan
-from ccf_operator.render.config_map import config_map
+from ccf_operator.render.node_objects import config_map
 from unit.render.orders import CERTIFICATE, NETWORK, NODE, VOLUME, order_of
 
 

@@ -20,7 +20,7 @@ from ccf_operator.ccf.versions.releases import ASSUMED, LINES
 from ccf_operator.ccf.versions.settings import FIELDS, Origin, origin, unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.render.ccf_config import config_json, share_snapshots
-from ccf_operator.render.config_map import config_map
+from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import ccf_container
 from simulator.schema import ListOf, MapOf, Null, Open, check, schema_of
 from simulator.versions import Version

@@ -6,8 +6,8 @@ import pytest
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.kube.parsing import pod_view
-from ccf_operator.render.config_map import stage_plan
 from ccf_operator.render.helper_resources import shared_with_sidecar
+from ccf_operator.render.node_objects import stage_plan
 from ccf_operator.render.pod import pod
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
 from unit.render.orders import confidential, order_of

@@ -5,9 +5,8 @@ import json
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord, StopReason
 from ccf_operator.contract.stage_plan import parse_plan
 from ccf_operator.model import labels, names
-from ccf_operator.render.config_map import config_map
 from ccf_operator.render.helper_pods import backfill_pod, history_sender_pod
-from ccf_operator.render.node_objects import node_objects
+from ccf_operator.render.node_objects import config_map, node_objects
 from ccf_operator.render.node_spec import order
 from unit.domain.given import end
 from unit.render import orders

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -22,7 +22,8 @@ from urllib.parse import urlencode
 import httpcore
 import httpx
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
+from cwt import COSE, COSEKey
 
 from ccf_operator.ccf.governance import messages
 from ccf_operator.ccf.governance.actions import (
@@ -45,9 +46,9 @@ from ccf_operator.ccf.governance.actions import (
     trigger_recovery_shares_refresh,
     trigger_snapshot,
 )
+from ccf_operator.ccf.governance.cose import Value, protected_header
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message, Request
 from ccf_operator.ccf.governance.parsing import parse_proposal_reply, parse_state_digest
-from ccf_operator.ccf.governance.signing import sign1
 from ccf_operator.ccf.http import answer_limit
 from ccf_operator.ccf.response_parsing import Unreadable, parse_transaction_status
 from ccf_operator.ccf.states import TransactionStatus, VotingState
@@ -448,6 +449,19 @@ def response_limit(path: str) -> limits.Limit:
     member could submit.
     """
     return limits.PROPOSAL if path.endswith("/actions") else answer_limit(path)
+
+
+def sign1(payload: bytes, key: ec.EllipticCurvePrivateKey, key_id: bytes, header: Mapping[str, Value]) -> bytes:
+    """Return a tagged COSE_Sign1 message. `header` holds the protected parameters that have text labels, in order.
+
+    Raises ValueError unless the key's curve is P-256, P-384 or P-521. This function is not in `cose`, because `stage`
+    imports that module and `cwt` is slow to import.
+    """
+    # cwt 3.3.0 looks only at the first label of a header. After a number, it signs the header unchanged. After text, it
+    # rejects every text label that it does not know, including CCF's. `protected_header` puts the numbers first.
+    protected = protected_header(key.public_key(), key_id, header)
+    signer = COSEKey.from_pem(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    return bytes(COSE.new().encode_and_sign(payload, signer, protected))
 
 
 async def _content(response: httpx.Response, limit: limits.Limit) -> bytes:

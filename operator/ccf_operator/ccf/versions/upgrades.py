@@ -8,13 +8,15 @@ policy, and CCF's migration guide from 6 to 7).
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Set
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.ccf.versions.releases import LINES, NEWEST, support
-from ccf_operator.ccf.versions.version import CCFVersion, Stage
+from ccf_operator.ccf.versions.version import CCFVersion, Stage, version_or_none
+from ccf_operator.model.txid import TxID
 
 UPGRADABLE_SINCE: Final = {6: CCFVersion.parse("6.0.21")}
 """For each major version, the oldest release that can upgrade to the next major version. Older releases split the
@@ -134,6 +136,31 @@ def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, r
     if running.major == image.major:
         return 0
     return 1 if _is_upgradable(oldest, image) else running_since + 1
+
+
+def updated_versions(
+    known: LedgerVersions | None, trusted: Set[CCFVersion], commit: TxID | None
+) -> LedgerVersions | None:
+    """Return the record `known`, updated with `trusted`, the CCF versions of the currently trusted nodes.
+
+    The record holds the oldest and the newest version that ever wrote the ledger, and the oldest version that is
+    running now. When the oldest running version changes, `running_since` becomes the seqno of `commit`, the last TxID
+    that is known to be committed.
+    """
+    if not trusted:
+        return known
+    texts = (known.oldest, known.newest) if known is not None else ()
+    before = [found for text in texts if (found := version_or_none(text)) is not None]
+    running = str(min(trusted))
+    since = known.running_since if known is not None else 0
+    if known is not None and known.running != running:
+        since = commit.seqno if commit is not None else since
+    return LedgerVersions(
+        oldest=str(min((*before, *trusted))),
+        newest=str(max((*before, *trusted))),
+        running=running,
+        running_since=since,
+    )
 
 
 def _refused(image: CCFVersion | None, others: Collection[CCFVersion]) -> Refused | None:

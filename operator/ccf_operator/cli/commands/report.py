@@ -29,7 +29,6 @@ from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, escape_controls, plain
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.redaction import redact
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
@@ -62,6 +61,11 @@ Tail = Annotated[
     int, typer.Option("--tail", help="Number of recent lines to print for each node. Use -1 for all lines.")
 ]
 Follow = Annotated[bool, typer.Option("--follow", "-f", help="Stream new log lines.")]
+
+_PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", re.DOTALL)
+_TOKEN = re.compile(r"(?i)\b(bearer\s+)[A-Za-z0-9._~+/-]{16,}=*")
+_JWT = re.compile(r"\beyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]*")
+_NAMED = re.compile(r"(?i)((?:password|passwd|secret|api[_-]?key)\"?\s*[:=]\s*\"?)[^\s\",]{4,}")
 
 
 @on_cluster
@@ -134,6 +138,14 @@ async def report(
         print(f"Wrote {len(files)} files to {file}. Review the archive before you share it.")
     else:
         write({"file": str(file), "holds": sorted(files)}, output)
+
+
+def redact(text: str) -> str:
+    """Return the text without private keys, tokens and passwords."""
+    text = _PRIVATE_KEY.sub("[a private key was removed]", text)
+    text = _TOKEN.sub(r"\1[removed]", text)
+    text = _JWT.sub("[a token was removed]", text)
+    return _NAMED.sub(r"\1[removed]", text)
 
 
 def _readme(network: Network) -> str:

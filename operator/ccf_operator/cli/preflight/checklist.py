@@ -26,14 +26,15 @@ from ccf_operator.cli.preflight import installation, ledgers, members, placement
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.manifest import Manifest
+from ccf_operator.cli.preflight.members import checked_data
 from ccf_operator.cli.preflight.pod_purposes import describe_pods
 from ccf_operator.cli.preflight.quota_usage import with_defaults
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.cli.preflight.sample_objects import Sample, fit, network_ref, samples, service_samples
-from ccf_operator.cli.preflight.security_policy import judge_policy
 from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
 from ccf_operator.domain.observation import PolicyInputs
+from ccf_operator.domain.security_policy import resolve_policy
 from ccf_operator.domain.spec_references import needed_config_maps
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
@@ -43,6 +44,8 @@ NETWORK = "network.readable"
 
 _NETWORKS = f"{labels.PLURAL}.{labels.GROUP}"
 _ASSUMED_IMAGE = f"ccf-operator:{__version__}"
+
+POLICY = "confidential.policy"
 
 
 @dataclass(frozen=True)
@@ -205,7 +208,7 @@ class Checklist:
         )
 
     async def _try_create(self, sample: Sample, user: str | None) -> Object | Refused:
-        """Try the sample and then its fallback, in the same way as `controller.helper_pod_creation`."""
+        """Try the sample and then its fallback, in the same way as `controller.pod_creation`."""
         first = await self.cluster.try_create(sample.manifest, user)
         retried = MAY_CONCERN_RESOURCES if sample.is_helper else MAY_CONCERN_SIDECAR
         if sample.fallback is None or not isinstance(first, Refused) or first.reason not in retried:
@@ -336,6 +339,16 @@ class Checklist:
             )
         except Failure as failure:
             return Refused(failure.why)
+
+
+def judge_policy(spec: CCFNetworkSpec, config_map: Object | Refused | None) -> tuple[Finding, PolicyInputs]:
+    """Return the finding for the security policy, and the policy for the dry runs. A missing ConfigMap is None."""
+    if isinstance(config_map, Refused):
+        return config_map.finding(POLICY), PolicyInputs()
+    policy = resolve_policy(spec, (checked_data(config_map) or {}) if config_map is not None else None)
+    if policy.problem:
+        return Finding(POLICY, Result.FAILURE, policy.problem, "Create or correct the security policy."), policy
+    return Finding(POLICY, Result.PASS, f"The security policy has the host data {policy.given}."), policy
 
 
 def _describe(sample: Sample) -> str:

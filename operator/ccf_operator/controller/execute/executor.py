@@ -24,9 +24,9 @@ from ccf_operator.contract.volume_annotation import read_annotation, write_annot
 from ccf_operator.controller.execute import effect_checks as checks
 from ccf_operator.controller.execute.owned_objects import OwnedObjects
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
-from ccf_operator.controller.helper_pod_creation import create_helper_pod, create_node_pod
 from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
+from ccf_operator.controller.pod_creation import create_helper_pod, create_node_pod
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.cluster.owner_references import known_network_uids

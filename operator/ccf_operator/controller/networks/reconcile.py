@@ -14,11 +14,11 @@ from typing import Any
 
 import structlog
 
+from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import Unreadable, is_deleting, to_wire
-from ccf_operator.controller.networks.attempt_trace import trace_attempt
 from ccf_operator.controller.networks.loop_state import Outcome
 from ccf_operator.controller.networks.node_monitor import NodeMonitor
 from ccf_operator.controller.networks.status_writer import StatusWriter, resource_version
@@ -28,6 +28,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.presentation.attempt_parts import TITLES, parts
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.requeue import STEADY
 from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_maintains, steady_network
@@ -36,6 +37,7 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.gateway import Outcome as WriteOutcome
 from ccf_operator.model import labels
 from ccf_operator.runtime import logs, tracing
+from ccf_operator.runtime.tracing import FinishedSpan
 
 _log = logs.get(__name__)
 
@@ -198,6 +200,30 @@ class Reconciler:
 def has_finalizer(raw: Raw) -> bool:
     """Return whether a network object has the operator's finalizer."""
     return labels.NETWORK_FINALIZER in (raw["metadata"].get("finalizers") or ())
+
+
+def trace_attempt(namespace: str, network: str, past: AttemptSummary) -> None:
+    """Send the trace of a finished attempt, and log its trace ID.
+
+    The timeline is stored in the status, so the trace is complete even if the operator restarted during the attempt.
+    """
+    if (trace := tracing.record(attempt_span(namespace, network, past))) is not None:
+        _log.info("recovery attempt finished", attempt=past.number, result=past.result.value, trace_id=trace)
+
+
+def attempt_span(namespace: str, network: str, past: AttemptSummary) -> FinishedSpan:
+    """Return the span of a finished attempt, with a child span for each step."""
+    about: dict[str, str | int] = {
+        "k8s.namespace.name": namespace,
+        "ccf.network": network,
+        "ccf.attempt": past.number,
+        "ccf.result": past.result.value,
+    }
+    found = tuple(
+        FinishedSpan(TITLES[part.step], part.begun, part.ended or past.ended_at) for part in parts(past.timeline)
+    )
+    begun = found[0].begun if found else past.ended_at
+    return FinishedSpan("recovery", begun, past.ended_at, about, found)
 
 
 def _log_change(before: dict[str, Any], after: dict[str, Any]) -> None:

@@ -24,18 +24,18 @@ from ccf_operator.ccf import node_client
 from ccf_operator.ccf.governance import reader
 from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.contract.layout import POLICY_FILE
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of
 from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
 from ccf_operator.controller.observe.node_poller import OLDEST_ANSWER, Ask, NodePoller, Target
-from ccf_operator.controller.observe.policy_reader import read_policies
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.observe.stage_poller import StagePoller
 from ccf_operator.controller.observe.sync_poller import SyncPoller
 from ccf_operator.controller.operator_member import OperatorMember
-from ccf_operator.domain.cluster.namespace_termination import may_be_going
+from ccf_operator.domain.cluster.deletions import may_be_going
 from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.effects import NodeRequest, PublishEvent
 from ccf_operator.domain.governance.members import governance_target
@@ -64,10 +64,12 @@ from ccf_operator.domain.observation import (
 )
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.rollout.join_policy import join_policy_target
+from ccf_operator.domain.security_policy import needed_host_data, resolve_policy, with_host_data
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_references import config_map_data, needed_config_maps, resolve
 from ccf_operator.domain.staging_pods import is_pod_of
 from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
+from ccf_operator.inputs.security_policy import host_data_of
 from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.host_inventory import HostInventory
@@ -462,6 +464,31 @@ class Observer:
             return {}
         reported = {record.name for record in status.nodes if record.platform is not None}
         return await self._node_poller.answers(asked, without_platform=asked.keys() - reported)
+
+
+async def read_policies(
+    reads: Gateway | CachedReads, network: NetworkRef, spec: CCFNetworkSpec, status: NetworkStatus
+) -> tuple[CCFNetworkSpec, PolicyInputs]:
+    """Return the spec with its host data filled in, and the policies. An ordinary network costs no request."""
+    if spec.confidential is None:
+        return spec, PolicyInputs()
+    source = spec.confidential.security_policy.config_map_key_ref
+    raw = await reads.get_config_map(network.namespace, source.name)
+    policy = resolve_policy(spec, config_map_data(raw) if raw is not None else None)
+    spec = with_host_data(spec, policy, status)
+    texts = dict(policy.texts)
+    for host_data in sorted(needed_host_data(spec, status) - texts.keys()):
+        copy = await reads.get_config_map(network.namespace, names.policy_copy(network.name, network.uid, host_data))
+        text = ((copy or {}).get("data") or {}).get(POLICY_FILE)
+        if text is not None and host_data_of(text) == host_data:
+            texts[host_data] = text
+    copies = frozenset(
+        one["metadata"]["name"]
+        for one in await reads.list_config_maps(network.namespace, network.name)
+        if owner_uid(one) == network.uid and labels.HOST_DATA in (one["metadata"].get("annotations") or {})
+    )
+    # A user can point the spec at a copy, to return to an earlier policy.
+    return spec, replace(policy, texts=texts, copies=copies - {source.name})
 
 
 async def _with_unlabelled(

@@ -1,4 +1,4 @@
-"""This module verifies recreated PVCs before they are used.
+"""This module verifies recreated PVCs before they are used, and finds unused PVCs.
 
 A PVC with the right name proves nothing. It replaces the recorded PVC only if it is bound to the same PersistentVolume
 and a scan finds the expected generations of this network's volume on it.
@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 
-from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
 from ccf_operator.contract.scan_report import parse_report
 from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.cluster.newer_formats import newer_format
@@ -18,6 +18,7 @@ from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ScanVolume
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
+from ccf_operator.model.command_lines import kubectl_command
 
 
 def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVolumeView | None:
@@ -108,3 +109,24 @@ def why_not_accepted(context: ReadOnlyContext, volume: VolumeRecord, claim: Clai
     if beyond := sorted(number for number in there if number >= volume.next_generation):
         return f"The recreated PVC {claim.name} holds generation {beyond[0]}, which the operator never planned."
     return None
+
+
+def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
+    """Return the PVCs that have neither a ledger nor a node, but only while the network has all the nodes it needs.
+
+    The operator keeps and reports them. A PVC with any ledger is not unused, because a recovery or joiner may need it.
+    """
+    status = context.status
+    joined = [record for record in status.live_nodes() if record.stop is None and record.serving]
+    if status.phase is not Phase.RUNNING or status.attempt is not None or len(joined) < context.spec.nodes:
+        return None
+    used = {record.volume for record in status.live_nodes()}
+    names = []
+    for volume in status.volumes:
+        claim = context.claim(volume.name)
+        holds = volume.lineage or volume.possibly_opened or volume.claimed
+        if claim is not None and not claim.deleting and not holds and volume.name not in used:
+            names.append(volume.name)
+    if not names:
+        return None
+    return UnusedClaims(names=names, command=kubectl_command("delete", "pvc", *names, namespace=context.namespace))

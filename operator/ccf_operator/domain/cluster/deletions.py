@@ -8,18 +8,19 @@ whether the ledger survives.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.deletion_status import DeletionReason, ReportedDeletion
 from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.pod_release import RETAIN, hinders_recreation, outlives_its_claim, pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, scanner_name
+from ccf_operator.domain.observation import ClaimView, Observation, PersistentVolumeView, PodView, scanner_name
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model.command_lines import kubectl_command
 
@@ -326,6 +327,24 @@ def volume_on_record(observation: Observation, volume: VolumeRecord) -> Persiste
     if found is None or volume.persistent_volume_uid not in (None, found.uid):
         return None
     return found
+
+
+def may_be_going(observation: Observation, pods: Mapping[str, PodView]) -> bool:
+    """Return whether any object of the network is terminating or missing, or the namespace was reported as terminating.
+
+    Only then is it worth a request to check the namespace. Kubernetes deletes its contents in no fixed order, so the
+    pods can be gone before the PVCs and the CCFNetwork have a deletion timestamp. `pods` is the most recent list.
+    """
+    status = observation.status
+    return (
+        observation.deleting
+        or any(claim.deleting for claim in observation.claims.values())
+        or any(pod.deleting for pod in pods.values())
+        or any(record.pod_uid is not None and record.pod_name not in pods for record in status.nodes)
+        or any(volume.uid is not None and volume.name not in observation.claims for volume in status.volumes)
+        or any(obstacle.reason == ObstacleReason.NAMESPACE_TERMINATING for obstacle in status.obstacles)
+        or (status.deletion is not None and status.deletion.reason is DeletionReason.NAMESPACE_TERMINATING)
+    )
 
 
 def _volumes_at_risk(observation: Observation, claims: Iterable[ClaimView]) -> list[str]:

@@ -17,7 +17,15 @@ from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase, transition_time
-from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, Advisory
+from ccf_operator.ccf.versions.advisories import (
+    OLDEST_RECOMMENDED,
+    Advisory,
+    advisory_for,
+    end_of_support,
+    intermediate_release,
+)
+from ccf_operator.ccf.versions.releases import NEWEST, support
+from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
@@ -46,7 +54,6 @@ from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.placement_summary import PlacementReason, summarize_placement
 from ccf_operator.domain.presentation.platform_summary import PlatformReason, summarize_platform
 from ccf_operator.domain.presentation.reasons import Health, health_of
-from ccf_operator.domain.presentation.version_summary import VersionReason, summarize_version
 from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
     FillingReason,
@@ -69,6 +76,13 @@ from ccf_operator.model.plurals import counted
 
 _ABOUT_SECRET = (MemberReason.SECRET_FORBIDDEN, MemberReason.SECRET_MISSING, MemberReason.SECRET_UNUSABLE)
 """The reasons that report a problem with the Secret of the operator member."""
+
+
+class VersionReason(StrEnum):
+    """Reasons of the VersionOutdated condition when no advisory applies."""
+
+    SUPPORTED = "Supported"
+    UNKNOWN = "VersionUnknown"
 
 
 class ConditionType(StrEnum):
@@ -256,6 +270,23 @@ def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> l
     found = [_condition(context.observation, kind, before.get(kind), state) for kind, state in states.items()]
     member = _operator_member(context, before.get(ConditionType.OPERATOR_MEMBER_USABLE))
     return [*found, member] if member is not None else found
+
+
+def summarize_version(version: CCFVersion | None) -> ConditionState:
+    """Return the VersionOutdated condition for the oldest version that a network runs."""
+    if version is None or not support(version).runs:
+        return ConditionState(None, VersionReason.UNKNOWN)
+    advisory = advisory_for(version)
+    if advisory is None:
+        return ConditionState(False, VersionReason.SUPPORTED)
+    if (ended := end_of_support(version)) is not None:
+        problem = f"CCF {version} is out of support and has received no fixes since {ended}."
+    else:
+        problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
+    first = intermediate_release(version)
+    path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
+    message = Message(f"{problem} The operator keeps running this version.", (Step(f"Upgrade spec.image to {path}."),))
+    return ConditionState(True, advisory.value, str(message))
 
 
 def _condition(

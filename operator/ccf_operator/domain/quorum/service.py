@@ -12,11 +12,12 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import Configuration, HighWaterMark, ServiceStatus
+from ccf_operator.api.spec import ServiceIdentity
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
-from ccf_operator.ccf.versions.ledger_versions import updated_versions
+from ccf_operator.ccf.versions.upgrades import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ownership import UnrecordedNodes, classify_unrecorded
@@ -350,3 +351,23 @@ def is_pending(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def terminated_nodes(nodes: list[NodeRecord]) -> NodeIds:
     """Return the IDs of the nodes that have provably terminated."""
     return frozenset(id_or_name(record) for record in nodes if not may_be_running(record))
+
+
+def previous_certificate(service: ServiceStatus, observed: ServiceView) -> str | None:
+    """Return the previous service certificate. If none is recorded, use the one that the primary reports."""
+    known, leader = service.previous_certificate, observed.leader
+    if service.opened_at is None or known is not None or leader is None or leader.network is None:
+        return known
+    return leader.previous_identity if observed.key == service.public_key and leader.network.recovery_count else None
+
+
+def is_overlap_over(service: ServiceStatus, service_identity_spec: ServiceIdentity, now: datetime) -> bool:
+    """Return whether the time in which clients should also trust the previous service certificate has passed.
+
+    That time is `spec.serviceIdentity.overlap`, counted from the opening of the recovered service. If the field is not
+    set, the result is always False.
+    """
+    overlap = service_identity_spec.overlap
+    if service.previous_certificate is None or service.opened_at is None or overlap is None:
+        return False
+    return now - service.opened_at >= overlap

@@ -21,7 +21,6 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.legacy_evidence import is_same_participation
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
@@ -29,6 +28,14 @@ from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_u
 from ccf_operator.domain.sentences import join_sentences
 
 _NO_QUORUM = "The operator sees no quorum."
+
+_LEGACY_STATES = {
+    "not known to the operator": Participation.NO_RECORD,
+    "no answer": Participation.SILENT,
+    "answers, takes no part yet": Participation.NOT_JOINED,
+    "answers, sees no primary": Participation.NO_PRIMARY,
+    "answers, leads": Participation.PRIMARY,
+}
 
 
 def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
@@ -95,6 +102,21 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
     if quorum.verdict is before.verdict or (before.verdict, quorum.verdict) == (Verdict.UNKNOWN, Verdict.HEALTHY):
         return
     yield Event(EventReason(f"Quorum{quorum.verdict}"), quorum.message, warning=quorum.verdict is not Verdict.HEALTHY)
+
+
+def is_same_participation(status: NetworkStatus, stored: str, current: QuorumEvidence) -> bool:
+    """Return whether a description that release 7e05a18 stored means the same as the current evidence.
+
+    That release stored no `state`. The match keeps an upgrade from restarting the quorum loss window. The strings are
+    stored data, and must not change.
+    """
+    if current.state is Participation.ENDED:
+        return stored.startswith("ended: ")
+    if current.state is Participation.NOT_REPORTED:
+        return stored.startswith("no answer; ")
+    if current.state is Participation.BACKUP:
+        return stored == f"answers, follows {status.node_title(current.primary or '')}"
+    return _LEGACY_STATES.get(stored) is current.state
 
 
 def _describe_unresponsive(context: ReadOnlyContext) -> str:

@@ -1,4 +1,4 @@
-"""Steps that request the pods, PVCs and shared Kubernetes objects that the status calls for."""
+"""Steps that request the pods, PVCs and shared Kubernetes objects that the status calls for, or shut them down."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
     releases_of_adopted_pods,
 )
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
+from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
 from ccf_operator.domain.context import ReadOnlyContext
@@ -19,6 +20,7 @@ from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
+from ccf_operator.domain.network_deletion import termination_changes
 from ccf_operator.domain.nodes.image_probe import probe_changes
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.nodes.published_names import suffixes_in_use
@@ -32,12 +34,14 @@ from ccf_operator.domain.nodes.records import (
 from ccf_operator.domain.nodes.scrubbing import (
     scrub_changes,
 )
+from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.domain.quorum.service import (
     ServiceView,
+    is_overlap_over,
+    previous_certificate,
 )
-from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over, previous_certificate
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
 from ccf_operator.domain.rollout.autoscaler import autoscaler_changes
@@ -45,6 +49,7 @@ from ccf_operator.domain.rollout.drained_machines import evictable_nodes
 from ccf_operator.domain.rollout.host_data import host_data_probe, with_attested_code
 from ccf_operator.domain.security_policy import unused_policy_copies
 from ccf_operator.domain.steps.nodes import NodesOutcome
+from ccf_operator.domain.steps.summary import write_summary
 
 
 def update_announcements(draft: Draft, service: ServiceView) -> None:
@@ -61,7 +66,7 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
 
 
 def ensure_pods(draft: Draft) -> None:
-    """Request the node pods and helper pods that the status calls for.
+    """Request the node pods and helper pods that the status calls for, or shut them down.
 
     Also stop each joiner whose pod can no longer be created because the spec has changed since it was planned, and each
     candidate whose staged ledger may be out of date.
@@ -101,6 +106,15 @@ def route_members(draft: Draft) -> None:
 def drop_unneeded_records(draft: Draft, service: ServiceView, outcome: NodesOutcome) -> None:
     """Remove the records of terminated nodes from the status once their pods are gone and no rule needs them."""
     draft.status.nodes = needed_records(draft, led=(outcome.recovering or service).primary is not None)
+
+
+def terminate_network(draft: Draft, deletion: Deletion | None) -> None:
+    """Stop all nodes, and report what happens to the volumes."""
+    write_summary(draft, Facts(draft, deletion))
+    draft.add(*termination_changes(draft))
+    for record in draft.status.nodes:
+        draft.stop_node(record, StopReason.DELETED, stop_serving=True)
+    draft.status.governance = None
 
 
 def _may_have_objects(context: ReadOnlyContext) -> bool:

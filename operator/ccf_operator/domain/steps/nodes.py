@@ -1,4 +1,4 @@
-"""The step that selects who manages the nodes: a recovery attempt, a manually started recovery, or scaling."""
+"""Steps that select who manages the nodes, and that request the governance which follows from that plan."""
 
 from __future__ import annotations
 
@@ -10,6 +10,9 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.governance.members import updated_governance
+from ccf_operator.domain.governance.proposals import member_with_refusal, plan_member_signature, updated_operator_member
+from ccf_operator.domain.governance.snapshots import proposed_snapshot, snapshot_request
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.pending_events import Event
@@ -57,6 +60,19 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
         _stop_service(draft, status.start, service)
         return NodesOutcome()
     return NodesOutcome(decisions=scale_and_replace_nodes(draft, service))
+
+
+def reconcile_governance(draft: Draft, service: ServiceView, outcome: NodesOutcome) -> None:
+    """Record the members' progress, sign what the operator's member may propose, and request a due snapshot."""
+    status = draft.status
+    status.governance = updated_governance(draft, service, outcome.recovering)
+    status.operator_member = member_with_refusal(draft)  # A refusal affects whether the member is usable.
+    status.operator_member = updated_operator_member(draft)
+    status.operator_member, signed = plan_member_signature(draft, service, outcome.recovering, outcome.decisions)
+    draft.add(*signed)
+    if (request := snapshot_request(draft, service)) is not None:
+        status.requested_snapshot = proposed_snapshot(status.high_water_mark, draft.now)
+        draft.add(request)
 
 
 def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:

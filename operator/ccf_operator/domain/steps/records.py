@@ -1,9 +1,10 @@
-"""Steps that record the observed nodes, PVCs and images, before any decision relies on them."""
+"""Steps that record the observed nodes, PVCs, images and obstacles, before any decision relies on them."""
 
 from __future__ import annotations
 
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
+from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
 from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.cluster.storage_limits import storage_status
@@ -13,6 +14,9 @@ from ccf_operator.domain.nodes.durability import updated_durability, with_disk_e
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.volume_use import updated_room
+from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
+from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
+from ccf_operator.domain.obstacles.tracking import updated_obstacles
 from ccf_operator.domain.pending_events import Event, publication, still_pending
 from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
@@ -104,3 +108,13 @@ def update_image_records(draft: Draft) -> None:
         status.host_data = draft.spec.host_data
     status.fallback = find_fallback(draft)
     draft.add(*fallback_events(status, before=fallback_before))
+
+
+def update_obstacles(draft: Draft, deletion: Deletion | None) -> None:
+    """Record the current obstacles, and add events for the new ones."""
+    status = draft.status
+    status.unexpected_answers = updated_unexpected_answers(draft)
+    draft.add(*deletion_events(status.deletion, deletion))
+    status.deletion = deletion.reported() if deletion is not None else None
+    draft.add(*refusal_events(draft))
+    status.obstacles = updated_obstacles(status.obstacles, find_obstacles(draft))

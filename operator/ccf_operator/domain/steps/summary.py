@@ -5,8 +5,8 @@ from __future__ import annotations
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.cluster.claims import find_unused_claims
 from ccf_operator.domain.cluster.deletions import Deletion
-from ccf_operator.domain.cluster.unused_claims import find_unused_claims
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.records import (
     receives_traffic,

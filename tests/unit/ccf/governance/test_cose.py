@@ -17,7 +17,7 @@ from ccf_operator.ccf.governance.cose import (
     to_raw_signature,
     to_sign,
 )
-from ccf_operator.ccf.governance.signing import sign1
+from ccf_operator.ccf.governance.gov_api import sign1
 
 HEADER: dict[str, Value] = {"text": "väl", "bytes": b"\x00", "small": 3, "negative": -70000, "big": 1_800_000_000}
 

@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.ccf.versions.ledger_versions import updated_versions
+from ccf_operator.ccf.versions.upgrades import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.model.txid import TxID
 

@@ -14,11 +14,10 @@ from ccf_operator.api.status import Phase
 from ccf_operator.contract.backup_report import BackupReport, ExistingBackup, Failure, dump_report
 from ccf_operator.domain.backups.adoption import MISSES
 from ccf_operator.domain.backups.conditions import is_finished
-from ccf_operator.domain.backups.incremental import trusted_manifest
 from ccf_operator.domain.backups.lifecycle import backup_events, due_at, is_busy, record_refusal
 from ccf_operator.domain.backups.origin import Origin
 from ccf_operator.domain.backups.plan import BackupPlan, StartCopier, StartFinder, StartVerifier
-from ccf_operator.domain.backups.records import BackupRecord
+from ccf_operator.domain.backups.records import BackupRecord, trusted_manifest
 from ccf_operator.domain.backups.schedules import SchedulePlan, ScheduleView, decide_schedule
 from ccf_operator.domain.observation import PodView, VolumeSnapshotView
 from ccf_operator.model import labels

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec
-from ccf_operator.domain.backups.incremental import trusted_manifest
+from ccf_operator.domain.backups.records import trusted_manifest
 from unit.domain.backups.given_schedule import COPY, backup, hour
 
 ELSEWHERE = {"persistentVolumeClaim": {"claimName": "elsewhere"}}

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.deletion_status import DeletionReason, ReportedDeletion
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.cluster.namespace_termination import may_be_going
+from ccf_operator.domain.cluster.deletions import may_be_going
 from unit.domain.given import START, claim, observation, pod, record, status
 
 REFUSED = Obstacle(

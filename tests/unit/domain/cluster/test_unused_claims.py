@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.status import Phase
-from ccf_operator.domain.cluster.unused_claims import find_unused_claims
+from ccf_operator.domain.cluster.claims import find_unused_claims
 from unit.domain.given import attempt, claim, context, end, record, spec, status, volume
 
 

@@ -2,7 +2,7 @@ import pytest
 
 from ccf_operator.api.service_status import Participation, QuorumEvidence
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.quorum.legacy_evidence import is_same_participation
+from ccf_operator.domain.quorum.verdict import is_same_participation
 
 STORED = {
     "not known to the operator": Participation.NO_RECORD,

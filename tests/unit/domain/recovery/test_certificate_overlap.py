@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.domain.recovery.certificate_overlap import is_overlap_over
+from ccf_operator.domain.quorum.service import is_overlap_over
 from unit.domain.given import at, context, service, spec, status
 
 

@@ -1,4 +1,4 @@
-"""Creates helper pods and sidecars so that the namespace admits them wherever it admits the network's nodes."""
+"""Creates node pods and helper pods. A namespace that admits a node also admits its sidecar and its helper pods."""
 
 from __future__ import annotations
 

@@ -310,9 +310,11 @@ async def test_an_opening_with_another_action_is_refused_and_can_be_withdrawn(me
     opening = gov_api.transition_service_to_open(await node.service_certificate(), witnessed.identity.certificate)
     async with await members.sandbox.client(node) as client:
         proposal = await client.propose(members.sandbox.members[1], [opening, gov_api.trigger_snapshot()])
-    for line in ("open", f"vote {proposal.proposal_id} yes"):
-        assert await members.attempt("alice", f"{line} {KNOWN}") == Exit.UNSAFE
-        assert members.failed() == ["Proposals"]
+    assert await members.attempt("alice", f"open {KNOWN}") == Exit.UNSAFE
+    assert members.failed() == ["Proposals"]
+    for options in (KNOWN, f"{KNOWN} --accept-failed-check Proposals"):
+        assert await members.attempt("alice", f"vote {proposal.proposal_id} yes {options}") == Exit.UNSAFE
+        assert "combines the opening with another action" in " ".join(members.err.split())
 
     # With cluster access and no --witness, this check is only a warning.
     async with open_url_session(Target(Kubectl(), None, members.url), Knowledge(witnessed)) as session:

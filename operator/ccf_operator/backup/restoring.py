@@ -93,6 +93,7 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
 
 
 def _survey_restored(volume: Path, say: Say) -> Survey:
+    sync_directory(volume)  # The earlier pod may have stopped between the rename and this sync.
     return survey_on_volume(volume, read_lineage([volume / generation(0) / LEDGER]), say, Reading())
 
 

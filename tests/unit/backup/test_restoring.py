@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import threading
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import Mock
 
 import ccf.ledger
 import pytest
@@ -156,3 +158,26 @@ def test_a_restored_volume_says_which_versions_wrote_it(store: BackupStore, empt
     annotation = restore(empty, wanted("second"), store, silent).annotation
     assert annotation is not None
     assert annotation.versions == versions
+
+
+def test_chunks_are_verified_while_a_later_chunk_downloads(store, empty, monkeypatch):
+    _, second, *_, last = store.manifest("first").chunks
+    first_is_verified, read_file = threading.Event(), store.read_file
+
+    def read_last_chunk_late(digest, target):
+        assert digest != last.digest or first_is_verified.wait(10)
+        read_file(digest, target)
+
+    def log(event, file=None, **_):
+        if (event, file) == ("surveying", second.name):
+            first_is_verified.set()
+
+    monkeypatch.setattr(store, "read_file", read_last_chunk_late)
+    assert restore(empty, wanted(), store, log).annotation.high_water_mark == TxID(2, 167)
+
+
+def test_second_pod_syncs_the_volume_before_it_reports_a_finished_restore(store, empty, monkeypatch):
+    restore(empty, wanted(), store, silent)
+    monkeypatch.setattr("ccf_operator.backup.restoring.sync_directory", sync := Mock())
+    restore(empty, wanted(), store, silent)
+    sync.assert_called_once_with(empty)

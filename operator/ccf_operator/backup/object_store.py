@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ccf_operator.backup.manifest import BadManifest, Manifest, dump, load
-from ccf_operator.backup.store_client import PART, StoreClient, Version
+from ccf_operator.backup.store_client import PART, StoreClient, Version, read_pieces
 from ccf_operator.backup.store_errors import Archived, translate_errors
 from ccf_operator.inputs.limits import BACKUP_MANIFEST
 from ccf_operator.stage.durable_files import write_pieces
@@ -197,7 +197,7 @@ class BackupStore:
         read, stored = hashlib.sha256(), self._client.get(f"{FILES}/{digest}", f"file {digest}", version)
 
         def received() -> Iterator[Buffer]:
-            for piece in stored.stream(min_chunk_size=PIECE):
+            for piece in read_pieces(stored, PIECE):
                 read.update(piece)
                 self._advance()
                 yield piece

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -19,6 +20,7 @@ from ccf_operator.contract.backup_report import Failure
 if TYPE_CHECKING:
     from obstore import GetOptions, GetResult
     from obstore.store import ObjectStore as AnyStore
+    from typing_extensions import Buffer
 
 PART = 8 << 20
 """The size in bytes of one part of an upload. Together with `PARALLEL`, it limits the copier's memory use."""
@@ -79,6 +81,22 @@ class Listed(TypedDict):
     path: str
     size: int
     last_modified: datetime
+
+
+def read_pieces(stored: GetResult, size: int) -> Iterator[Buffer]:
+    """Yield the content of an object in pieces of about `size` bytes.
+
+    The library's synchronous iterator switches threads for every network read, which costs more CPU time than hashing
+    the content. The asynchronous one switches once for each piece. The calling thread must not run an event loop.
+    """
+    stream = stored.stream(min_chunk_size=size)
+
+    async def receive() -> Buffer | None:
+        return await anext(stream, None)
+
+    with closing(asyncio.new_event_loop()) as loop:
+        while (piece := loop.run_until_complete(receive())) is not None:
+            yield piece
 
 
 class StoreClient:

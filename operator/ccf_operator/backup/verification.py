@@ -145,10 +145,9 @@ def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: 
                 path.unlink()
                 fetched.remove(path)
         _raise_if_damaged(contradiction(manifest, survey, services))
-        for snapshot in manifest.snapshots:
-            if snapshot not in base.snapshots:
-                fetch_named(snapshot)
-                _raise_if_damaged(unproven_snapshot([scratch / snapshot.name], survey))
+        snapshots = [one for one in manifest.snapshots if one not in base.snapshots]
+        map_in_parallel(fetch_named, snapshots)
+        _raise_if_damaged(unproven_snapshot((scratch / one.name for one in snapshots), survey))
     finally:
         for path in fetched:
             path.unlink(missing_ok=True)

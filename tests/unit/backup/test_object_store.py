@@ -55,7 +55,7 @@ class Taking(BaseHTTPRequestHandler):
 @contextmanager
 def serving(handler: type[BaseHTTPRequestHandler]) -> Iterator[str]:
     server = HTTPServer(("127.0.0.1", 0), handler)
-    threading.Thread(target=server.serve_forever).start()
+    threading.Thread(target=server.serve_forever, daemon=True).start()
     yield f"http://127.0.0.1:{server.server_port}"
     server.shutdown()
     server.server_close()
@@ -87,3 +87,15 @@ def test_a_store_is_told_how_to_encrypt(credentials: Path) -> None:
     [told] = Taking.headers_seen
     assert told["x-amz-server-side-encryption"] == "aws:kms"
     assert told["x-amz-server-side-encryption-aws-kms-key-id"] == key
+
+
+def test_connection_lost_during_a_download_is_a_storage_failure_and_not_corruption(credentials):
+    class Disconnecting(Refusing):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("content-length", "100")
+            self.end_headers()
+            self.wfile.write(b"half")
+
+    with serving(Disconnecting) as endpoint, pytest.raises(StoreFailed):
+        open_store(Location("bank", "backups", endpoint), credentials).read_file("0" * 64, credentials / "file")

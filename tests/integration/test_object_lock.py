@@ -101,7 +101,7 @@ def test_small_and_large_files_are_locked(endpoint, keys, tmp_path, default_days
             bucket.requests.send(path, "DELETE", path, {"versionId": version}, {})
 
 
-def test_deleted_backups_are_named_and_can_be_restored(bucket, keys, reports, restored):
+def test_deleted_backups_are_reported_and_can_be_restored_by_name(bucket, keys, reports, restored):
     bucket.delete(bucket.paths())
     with pytest.raises(NotRestored, match=r"spec\.restore\.backup.*newest \(") as refused:
         restored()
@@ -141,7 +141,7 @@ def test_overwritten_objects_are_restored_from_their_locked_versions(bucket, rep
     assert restored("newest") == reports["newest"].tx_id
 
 
-def test_a_restore_without_the_permission_to_list_versions(endpoint, bucket, reports, restored):
+def test_restore_needs_the_permission_to_list_versions_only_for_deleted_backups(endpoint, bucket, reports, restored):
     with faulty(endpoint) as proxy:
         proxy.before = lambda method, path: refuse(403, "AccessDenied")(method, path) if "versions" in path else None
         assert restored(endpoint=proxy.endpoint) == reports["newest"].tx_id
@@ -178,14 +178,14 @@ def test_minio_accepts_virtual_hosted_requests(tmp_path_factory, keys, tmp_path)
         assert obstore.head(plain_client(served), "bank/backups/first.json")
 
 
-def test_a_wrong_region_is_named(endpoint, keys):
+def test_wrong_region_is_reported_as_the_failure_reason(endpoint, keys):
     with pytest.raises(StoreFailed) as failed:
         open_store(Location("bank", BUCKET, endpoint, region="eu-west-1"), keys).files()
     assert failed.value.failure is Failure.WRONG_REGION, failed.value
 
 
 @pytest.mark.parametrize("hours", [-1, 1])
-def test_a_wrong_clock_is_named(endpoint, monkeypatch, hours):
+def test_wrong_clock_is_reported_as_clock_skew(endpoint, monkeypatch, hours):
     monkeypatch.setattr("botocore.auth.get_current_datetime", lambda: datetime.now(UTC) + timedelta(hours=hours))
     with pytest.raises(StoreFailed) as failed:
         earlier_versions(requests_to(endpoint, BUCKET), "", "")

@@ -79,7 +79,7 @@ def test_a_large_file_is_uploaded_in_parts(store, tmp_path):
     assert store.files() == {}
 
 
-def test_a_missing_bucket_is_named(back_end, tmp_path):
+def test_missing_bucket_is_reported_as_no_bucket(back_end, tmp_path):
     if back_end.missing is None:
         pytest.skip("this back end has no buckets, or its credentials are valid for only one")
     store = open_store(back_end.missing, back_end.mounted)
@@ -97,7 +97,7 @@ def test_a_missing_file_is_damage_that_the_next_backup_repairs(store, volume, tm
     assert verify_stored(store, "first", tmp_path / "scratch", silent).verified
 
 
-def test_an_archived_file_is_named_and_uploaded_again(back_end, location, store, volume, tmp_path):
+def test_archived_file_is_reported_and_uploaded_again(back_end, location, store, volume, tmp_path):
     if back_end.archive is None:
         pytest.skip("this back end has no archive tier")
     copy(volume, store, order("first"))
@@ -109,7 +109,7 @@ def test_an_archived_file_is_named_and_uploaded_again(back_end, location, store,
     assert verify_stored(store, "first", tmp_path / "scratch", silent).verified
 
 
-def test_wrong_credentials_are_named_but_not_shown(back_end, location):
+def test_wrong_credentials_are_reported_as_access_denied_without_their_values(back_end, location):
     if back_end.wrong_credentials is None:
         pytest.skip("this back end checks no credentials")
     with pytest.raises(StoreFailed) as refused:

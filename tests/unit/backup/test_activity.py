@@ -1,4 +1,4 @@
-"""Copiers and restorers that hang: a file that never answers is what a volume is whose storage has gone."""
+"""Tests the progress deadline. A file that blocks its readers stands for a volume whose storage is lost."""
 
 from __future__ import annotations
 
@@ -21,27 +21,27 @@ from unit.stage.volumes import silent, with_snapshots
 
 @contextmanager
 def hanging(path: Path) -> Iterator[None]:
-    """Let whoever opens a file wait for as long as the context lasts."""
+    """Block every attempt to open the file until the context exits."""
     content = path.read_bytes()
     path.unlink()
     os.mkfifo(path)
     try:
         yield
     finally:
-        with path.open("r+b", buffering=0):  # whoever waits for a writer goes on, and finds nothing
+        with path.open("r+b", buffering=0):  # This unblocks the readers, which then read an empty file.
             path.unlink()
         path.write_bytes(content)
 
 
 def run(place: Path, command: str, wanted: str, volume: str) -> str:
-    """The termination message of the program."""
+    """Run the command and return its termination message."""
     (place / "scratch").mkdir(exist_ok=True)
     paths = {"volume": volume, "scratch": "scratch", "store": "store", "termination-log": "report"}
     main([command, "--order", wanted, *(part for it, name in paths.items() for part in (f"--{it}", str(place / name)))])
     return (place / "report").read_text()
 
 
-def test_a_copier_whose_volume_hangs_ends(tmp_path: Path) -> None:
+def test_backup_fails_with_no_progress_when_the_volume_hangs(tmp_path: Path) -> None:
     with_snapshots(tmp_path / "volume")
     (tmp_path / "volume" / "verified").mkdir()
     (tmp_path / "volume" / "verified" / "ledger.json").write_text("{}")
@@ -53,7 +53,7 @@ def test_a_copier_whose_volume_hangs_ends(tmp_path: Path) -> None:
     assert "0.5" in report.problem
 
 
-def test_a_restorer_whose_store_hangs_ends(tmp_path: Path) -> None:
+def test_restore_fails_at_the_deadline_when_the_storage_hangs(tmp_path: Path) -> None:
     with_snapshots(tmp_path / "volume")
     store = store_in(tmp_path / "store" / "bank")
     copy(tmp_path / "volume", store, order("first"))
@@ -68,7 +68,7 @@ def test_a_restorer_whose_store_hangs_ends(tmp_path: Path) -> None:
     assert not (tmp_path / "new" / "gen-0").exists()
 
 
-def test_work_that_comes_further_may_take_longer_than_its_deadline() -> None:
+def test_work_that_makes_progress_can_outlast_the_deadline() -> None:
     now = [0.0]
     activity = Activity(silent, lambda: now[0])
 
@@ -81,7 +81,7 @@ def test_work_that_comes_further_may_take_longer_than_its_deadline() -> None:
     assert run_with_deadline(work, activity, timedelta(seconds=60)) == "done"
 
 
-def test_what_the_work_raises_is_raised() -> None:
+def test_exception_in_the_worker_thread_reaches_the_caller() -> None:
     def work() -> None:
         raise FileNotFoundError("gone")
 

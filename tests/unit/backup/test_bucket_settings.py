@@ -23,7 +23,7 @@ def mounted(directory, files):
 
 @seeded
 @given(st.data(), st.sampled_from(["{}", "{}\n", " {} \n\n", '"{}"\n']))
-def test_any_saved_form_gives_the_same_credentials(tmp_path_factory, data, layout):
+def test_credentials_are_the_same_with_any_encoding_quotes_or_white_space(tmp_path_factory, data, layout):
     values = {KEY_ID: "AKIA1", SECRET_KEY: "a/b +é", TOKEN: "first\nsecond=="}
     files = {name: data.draw(saved_text(layout.format(value))) for name, value in values.items()}
     directory = tmp_path_factory.getbasetemp() / "credentials"

@@ -38,7 +38,7 @@ UNRELATED = backup("unrelated", 900, "X", by="recreated")
         pytest.param([FIRST, UNRELATED], ["unrelated", "first"], id="unrelated ledgers"),
     ],
 )
-def test_branches(backups, branches: list[str]) -> None:
+def test_backups_are_grouped_into_branches_and_only_a_single_branch_has_a_default(backups, branches: list[str]) -> None:
     for catalog in (Catalog(tuple(backups)), Catalog(tuple(reversed(backups)))):
         assert [one.backup for one in catalog.branches] == branches
         assert catalog.default == (catalog.find(branches[0]) if len(branches) == 1 else None)
@@ -79,13 +79,13 @@ def test_a_renewed_certificate_is_the_same_service() -> None:
         pytest.param([FIRST, UNRELATED], LATER, [], id="ledgers that an earlier release mixed"),
     ],
 )
-def test_who_may_add_a_backup(stored, new, blocking: list[str]) -> None:
+def test_new_backup_is_blocked_only_by_a_conflicting_branch_with_priority(stored, new, blocking: list[str]) -> None:
     found = Catalog(tuple(stored)).blocking(Position.of(new), new.network_uid)
     assert [one.backup for one in found] == blocking
 
 
 @pytest.mark.parametrize("problem", Problem)
-def test_only_a_foreign_object_leaves_a_default(problem: Problem) -> None:
+def test_skipped_object_prevents_a_default_backup_unless_it_is_foreign(problem: Problem) -> None:
     catalog = Catalog((FIRST,), (SkippedObject(key="backups/x.json", problem=problem, message="Why."),))
     assert catalog.default == (FIRST if problem is Problem.FOREIGN else None)
 
@@ -97,7 +97,7 @@ def test_a_backup_of_a_restored_network_has_a_warning(wording) -> None:
     assert default_warning(Catalog((FIRST, backup("same-service", 30, by="recreated-object")))) is None
 
 
-def test_the_choice_between_branches(wording) -> None:
+def test_message_lists_branches_and_unreadable_manifests_when_a_choice_is_required(wording) -> None:
     torn = SkippedObject(key="backups/torn.json", problem=Problem.INVALID, message="Invalid JSON.")
     assert choice_required(Catalog((FIRST, DRILL, LATER))) == wording
     assert choice_required(Catalog((FIRST,), (torn,))) == wording
@@ -105,7 +105,7 @@ def test_the_choice_between_branches(wording) -> None:
 
 
 @pytest.mark.parametrize(("count", "length"), [(20, 35), (6, 253), (200, 253)])
-def test_a_report_has_room_for_the_choice(count: int, length: int) -> None:
+def test_list_of_branches_fits_in_the_termination_message(count: int, length: int) -> None:
     branches = tuple(backup(f"{n:0{length}}", 10**9, f"A {n:08}@26") for n in range(count))
     skipped = [SkippedObject(key=f"backups/{n}", problem=Problem.INVALID, message='"é' * 900) for n in range(99)]
     text = choice_required(Catalog(branches, tuple(skipped)))
@@ -116,7 +116,7 @@ def test_a_report_has_room_for_the_choice(count: int, length: int) -> None:
     assert listed == count if count < 200 else f"and {count - listed} more" in text
 
 
-def test_a_report_has_room_for_the_refusal(wording) -> None:
+def test_other_branch_error_fits_in_the_termination_message(wording) -> None:
     text = other_branch_refusal([backup("bank-nightly-20260301-0200", 10**9, "0123456789")])
     assert (
         backup_report.parse_report(backup_report.dump_report(backup_report.BackupReport(problem=text))).problem == text

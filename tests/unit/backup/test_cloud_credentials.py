@@ -69,7 +69,7 @@ def test_an_azure_credential_is_recognized_in_any_key_and_saved_form(tmp_path, k
             assert "hidden" not in repr(found)
 
 
-def test_empty_and_repeated_values_are_no_conflict(tmp_path):
+def test_empty_and_repeated_azure_values_do_not_conflict(tmp_path):
     files = {ACCOUNT: "bank\n", KEY: ACCOUNT_KEY, SAS_TOKEN: "\n", CONNECTION_STRING: CONNECTION}
     found = read_credentials(mounted(tmp_path, files))
     assert (found.key, found.account, found.endpoint) == (ACCOUNT_KEY, "bank", ENDPOINT)

@@ -1,4 +1,4 @@
-"""Copies of a ledger in a store: what is sent, what is refused, and what reading them back finds."""
+"""Tests which files a backup uploads, which ledgers it refuses, and what its verification detects."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ from unit.stage.volumes import COMMITTED, fail_on_reading, fingerprints, put_led
 
 @pytest.fixture
 def volume(tmp_path: Path) -> Path:
-    """With a ledger that CCF wrote, and a proven snapshot at 42."""
+    """Return a volume with a ledger that CCF wrote, and a proven snapshot at seqno 42."""
     with_snapshots(tmp_path / "volume")
     return tmp_path / "volume"
 
 
-def test_all_that_is_committed_is_copied_and_read_back(volume: Path, tmp_path: Path) -> None:
+def test_backup_uploads_and_verifies_all_committed_files(volume: Path, tmp_path: Path) -> None:
     before, store = fingerprints(volume), store_in(tmp_path / "store")
     report = copy(volume, store, order("first"))
     assert (report.tx_id, report.verified, report.problem) == (TxID(2, 167), True, None)
@@ -48,7 +48,7 @@ def test_all_that_is_committed_is_copied_and_read_back(volume: Path, tmp_path: P
     assert fingerprints(volume) == before
 
 
-def test_a_second_copy_sends_only_what_is_new(tmp_path: Path) -> None:
+def test_second_backup_uploads_only_new_files(tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     with written_on(tmp_path / "volume") as service:
         chunk(service, 2000)
@@ -61,8 +61,8 @@ def test_a_second_copy_sends_only_what_is_new(tmp_path: Path) -> None:
     assert second.bytes == first.bytes + second.sent_bytes
 
 
-def test_a_copy_that_was_interrupted_goes_on_where_it_was(volume: Path, tmp_path: Path) -> None:
-    """The files are there, the manifest is not."""
+def test_interrupted_backup_reuses_the_uploaded_files(volume: Path, tmp_path: Path) -> None:
+    """The interruption happens after the files are uploaded and before the manifest is."""
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     store.remove_manifest("first")
@@ -72,7 +72,7 @@ def test_a_copy_that_was_interrupted_goes_on_where_it_was(volume: Path, tmp_path
     assert (restarted.sent_bytes, restarted.verified) == (0, True)
 
 
-def test_a_backup_never_takes_the_place_of_another(volume: Path, tmp_path: Path, wording) -> None:
+def test_backup_does_not_overwrite_another_with_the_same_name(volume: Path, tmp_path: Path, wording) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     report = copy(volume, store, order("first", backup_uid="another"))
@@ -80,7 +80,7 @@ def test_a_backup_never_takes_the_place_of_another(volume: Path, tmp_path: Path,
     assert store.manifest("first").backup_uid == "uid-of-first"
 
 
-def test_a_damaged_ledger_is_told_of_and_not_copied(tmp_path: Path) -> None:
+def test_damaged_ledger_is_reported_and_not_uploaded(tmp_path: Path) -> None:
     put_ledger(tmp_path / "volume", 0, "damaged/committed-chunk-bits-flipped")
     store = store_in(tmp_path / "store")
     report = copy(tmp_path / "volume", store, order("first"))
@@ -89,8 +89,8 @@ def test_a_damaged_ledger_is_told_of_and_not_copied(tmp_path: Path) -> None:
     assert store.manifest_names() == []
 
 
-def test_the_chain_of_services_is_in_the_manifest(tmp_path: Path) -> None:
-    """The recovered node writes to a generation of its own, and goes on from the one before."""
+def test_manifest_lists_the_services_before_and_after_a_recovery(tmp_path: Path) -> None:
+    """The recovered node continues the ledger in a new generation."""
     volume, store = tmp_path / "volume", store_in(tmp_path / "store")
     with written_on(volume) as before:
         chunk(before)
@@ -115,7 +115,7 @@ def test_the_chain_of_services_is_in_the_manifest(tmp_path: Path) -> None:
     assert first_keys == [key_fingerprint(before.service_certificate)] * 3
 
 
-def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_path: Path, wording) -> None:
+def test_verification_detects_changed_files_and_manifests(volume: Path, tmp_path: Path, wording) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     whole = tmp_path / "whole"
@@ -137,24 +137,24 @@ def test_what_was_changed_in_the_store_is_found_by_reading_it(volume: Path, tmp_
     assert re.sub("[0-9a-f]{8,}", "<digest>", changed) == wording
     stored.unlink()
     assert "ledger_43-115.committed" in problem()
-    said = json.loads(manifest.read_text())
-    manifest.write_text(json.dumps({**said, "txId": "2.999"}))
+    document = json.loads(manifest.read_text())
+    manifest.write_text(json.dumps({**document, "txId": "2.999"}))
     assert "2.999" in problem()
-    manifest.write_text(json.dumps({**said, "chunks": said["chunks"][1:]}))
+    manifest.write_text(json.dumps({**document, "chunks": document["chunks"][1:]}))
     assert problem() == wording
 
 
-def test_what_is_damaged_or_gone_in_the_store_is_sent_again_by_the_next_backup(volume: Path, tmp_path: Path) -> None:
+def test_next_backup_uploads_a_corrupted_file_again(volume: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
-    rotten, *_ = [tmp_path / "store" / "files" / one.digest for one in store.manifest("first").chunks]
-    whole = rotten.read_bytes()
-    rotten.write_bytes(whole[:-1] + b"x")
+    corrupted, *_ = [tmp_path / "store" / "files" / one.digest for one in store.manifest("first").chunks]
+    whole = corrupted.read_bytes()
+    corrupted.write_bytes(whole[:-1] + b"x")
     assert copy(volume, store, order("second")).verified
-    assert rotten.read_bytes() == whole
+    assert corrupted.read_bytes() == whole
 
 
-def test_a_backup_that_a_restarted_pod_finds_made_counts_once(volume: Path, tmp_path: Path) -> None:
+def test_retention_counts_a_backup_once_after_its_pod_restarts(volume: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     hourly = {"schedule": "hourly", "retention": Retention(keep_last=2)}
     for hour, name in enumerate(("first", "second", "second")):
@@ -162,8 +162,8 @@ def test_a_backup_that_a_restarted_pod_finds_made_counts_once(volume: Path, tmp_
     assert sorted(store.manifest_names()) == ["first", "second"]
 
 
-def test_a_file_stays_that_another_copy_counts_on(volume: Path, tmp_path: Path) -> None:
-    """The only backup that names it is ended while the copy runs."""
+def test_retention_keeps_a_file_that_a_concurrent_backup_reuses(volume: Path, tmp_path: Path) -> None:
+    """The only backup that lists the file expires while the new backup runs."""
     store = store_in(tmp_path / "store")
     now, hourly = datetime.now(UTC), {"schedule": "hourly", "retention": Retention(keep_last=1)}
     copy(volume, store, order("old", **hourly), now)
@@ -172,11 +172,11 @@ def test_a_file_stays_that_another_copy_counts_on(volume: Path, tmp_path: Path) 
     shutil.copytree(volume, tmp_path / "other" / "volume")
     for snapshot in (tmp_path / "other" / "volume").rglob("snapshot_*"):
         snapshot.unlink()
-    looked = []
+    clock_reads = []
 
     def clock() -> datetime:
-        looked.append(now)
-        if len(looked) == 2:  # it knows by now what it need not send
+        clock_reads.append(now)
+        if len(clock_reads) == 2:  # The backup has now chosen the files to reuse.
             copy(tmp_path / "other" / "volume", store, order("new", **hourly), now + timedelta(hours=1))
             assert sorted(store.manifest_names()) == ["new"]
         return now
@@ -188,7 +188,7 @@ def test_a_file_stays_that_another_copy_counts_on(volume: Path, tmp_path: Path) 
     assert {one.digest for one in store.manifest("by-hand").files} <= store.files().keys()
 
 
-def test_a_backup_is_made_though_old_ones_cannot_be_ended(volume: Path, tmp_path: Path) -> None:
+def test_backup_succeeds_when_retention_fails(volume: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first"))
     (tmp_path / "store" / "backups" / "of-another.json").write_bytes(
@@ -200,14 +200,14 @@ def test_a_backup_is_made_though_old_ones_cannot_be_ended(volume: Path, tmp_path
     assert report.retention_failed
 
 
-def test_retention_never_takes_a_file_that_a_kept_backup_needs(tmp_path: Path) -> None:
+def test_retention_keeps_the_files_of_retained_backups(tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     hourly = {"schedule": "hourly", "retention": Retention(keep_last=2)}
     with written_on(tmp_path / "volume") as service:
         copy(tmp_path / "volume", store, order("by-hand"))
         for hour in range(4):
             chunk(service)
-            when = datetime.now(UTC) + timedelta(days=2, hours=hour)  # so that no file is new any more
+            when = datetime.now(UTC) + timedelta(days=2, hours=hour)  # after the grace period of every file
             report = copy(tmp_path / "volume", store, order(f"hour-{hour}", **hourly), now=when)
             assert report.verified
     assert report.removed == ("hour-1",)
@@ -217,8 +217,8 @@ def test_retention_never_takes_a_file_that_a_kept_backup_needs(tmp_path: Path) -
 
 
 @pytest.fixture
-def rotten(tmp_path: Path) -> Path:
-    """A volume of which a bit has flipped since it was verified, where no sample is taken; `twin` is whole."""
+def corrupted(tmp_path: Path) -> Path:
+    """Return a volume with a bit flipped after verification, outside the sampled bytes. `twin` is an intact copy."""
     volume = tmp_path / "volume"
     with written_on(volume) as service:
         service.write({"app.records": {b"key": bytes(4_000_000)}})
@@ -234,27 +234,27 @@ def rotten(tmp_path: Path) -> Path:
     return volume
 
 
-def test_rot_that_shows_only_in_the_copy_is_told_of_the_volume(rotten: Path, tmp_path: Path) -> None:
+def test_source_corruption_found_after_upload_is_reported_as_volume_damage(corrupted: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
-    report = copy(rotten, store, order("first"))
+    report = copy(corrupted, store, order("first"))
     assert "ledger_5-" in (report.damage or "")
     assert store.manifest_names() == []
     assert copy(tmp_path / "twin", store, order("first")).verified
 
 
-def test_rot_that_an_earlier_backup_has_sent_is_not_handed_on(rotten: Path, tmp_path: Path) -> None:
+def test_corrupted_file_of_an_unverified_backup_is_not_reused(corrupted: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
-    assert copy(rotten, store, order("unread", verify=False)).tx_id is not None
+    assert copy(corrupted, store, order("unread", verify=False)).tx_id is not None
     assert copy(tmp_path / "twin", store, order("second"), NOON + timedelta(hours=1)).verified
     assert copy(tmp_path / "twin", store, order("third"), NOON + timedelta(hours=2)).sent_bytes == 0
 
 
-def test_a_chunk_that_nobody_closes_is_not_waited_for_for_ever(volume: Path, tmp_path: Path) -> None:
+def test_backup_continues_when_the_open_chunk_is_not_closed_in_time(volume: Path, tmp_path: Path) -> None:
     awaiting = order("first", awaited_seqno=168, progress_deadline=0.1)
     assert copy(volume, store_in(tmp_path / "store"), awaiting).tx_id == TxID(2, 167)
 
 
-def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Path, wording) -> None:
+def test_manifest_is_not_stored_when_verification_fails(volume: Path, tmp_path: Path, wording) -> None:
     read, written = (LocalStore(tmp_path / name, mkdir=True) for name in ("read", "written"))
     report = copy(volume, BackupStore(StoreClient(read, [LibraryUploader(lambda: written)])), order("first"))
     assert report.tx_id is None
@@ -263,7 +263,7 @@ def test_a_copy_that_does_not_read_back_is_no_backup(volume: Path, tmp_path: Pat
     assert BackupStore(written).manifest_names() == []
 
 
-def test_the_rate_limit_holds_for_the_survey_and_for_reading_back_too(tmp_path: Path) -> None:
+def test_rate_limit_covers_the_survey_the_upload_and_the_verification(tmp_path: Path) -> None:
     waits: list[float] = []
     store = BackupStore(LocalStore(tmp_path / "store", mkdir=True), RateLimit(1, waits.append))
     with written_on(tmp_path / "volume") as service:
@@ -273,19 +273,19 @@ def test_the_rate_limit_holds_for_the_survey_and_for_reading_back_too(tmp_path: 
     assert max(waits) == pytest.approx(3 * report.bytes, rel=0.1)
 
 
-def test_no_more_backups_are_ended_than_the_report_names(volume: Path, tmp_path: Path) -> None:
+def test_retention_expires_only_as_many_backups_as_the_report_can_list(volume: Path, tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     copy(volume, store, order("first", schedule="hourly"))
     for number in range(60):
         store.add_manifest(store.manifest("first").model_copy(update={"backup": f"{number:0100}"}))
     before, last = set(store.manifest_names()), order("last", schedule="hourly", retention=Retention(keep_last=1))
-    said = dump_report(copy(volume, store, last, NOON + timedelta(hours=1)))
-    assert len(said) < 4096
-    assert set(json.loads(said)["removed"]) == before - set(store.manifest_names()) != set()
+    document = dump_report(copy(volume, store, last, NOON + timedelta(hours=1)))
+    assert len(document) < 4096
+    assert set(json.loads(document)["removed"]) == before - set(store.manifest_names()) != set()
 
 
-def test_a_chunk_that_begins_with_a_change_of_the_service_begins_no_other(tmp_path: Path) -> None:
-    """As it does where a chunk is closed just before the service opens, or its certificate is renewed."""
+def test_service_update_at_the_start_of_a_chunk_is_not_a_new_service(tmp_path: Path) -> None:
+    """This happens if a chunk is closed just before the service opens or its certificate is renewed."""
     store = store_in(tmp_path / "store")
     with written_on(tmp_path / "volume") as service:
         chunk(service, 5)
@@ -295,7 +295,7 @@ def test_a_chunk_that_begins_with_a_change_of_the_service_begins_no_other(tmp_pa
     assert [one.since for one in store.manifest("first").services] == [1]
 
 
-def test_a_snapshot_that_cannot_be_read_is_left_out(volume: Path, tmp_path: Path) -> None:
+def test_unreadable_snapshot_is_omitted_from_the_backup(volume: Path, tmp_path: Path) -> None:
     fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_42_*")))
     store = store_in(tmp_path / "store")
     assert copy(volume, store, order("first")).verified

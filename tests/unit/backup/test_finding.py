@@ -36,7 +36,9 @@ def test_the_report_describes_the_stored_backup(copied: BackupReport, tmp_path: 
 
 
 @pytest.mark.parametrize(("backup", "prefix"), [("second", "bank"), ("first", "shop"), ("invalid", "bank")])
-def test_a_backup_is_missing(copied: BackupReport, tmp_path: Path, backup: str, prefix: str) -> None:
+def test_absent_or_invalid_backup_is_reported_as_missing(
+    copied: BackupReport, tmp_path: Path, backup: str, prefix: str
+) -> None:
     (tmp_path / "store" / "bank" / "backups" / "invalid.json").write_text("{")
     report = find(tmp_path, backup, prefix)
     assert (report.existing, report.verified) == (None, False)
@@ -48,7 +50,7 @@ def test_a_manifest_in_a_newer_format_is_not_missing(copied: BackupReport, tmp_p
     assert (report.existing, report.verified) == (None, None)
 
 
-def test_a_copier_describes_the_backup_that_has_its_name(copied: BackupReport, tmp_path: Path) -> None:
+def test_name_conflict_reports_the_existing_backup_and_changes_nothing(copied: BackupReport, tmp_path: Path) -> None:
     before = fingerprints(tmp_path / "store")
     report = copy(tmp_path / "volume", store_in(tmp_path / "store" / "bank"), order("first", backup_uid="new"))
     assert (report.tx_id, report.existing) == (None, find(tmp_path, "first").existing)

@@ -1,4 +1,4 @@
-"""The operator does without the library for object stores: only the pods that copy pay for it."""
+"""Only backup pods load the object storage library."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 pytestmark = pytest.mark.component
 
 
-def test_the_operator_imports_no_object_store() -> None:
+def test_operator_does_not_import_the_object_storage_library() -> None:
     program = "import sys, ccf_operator.controller.application, ccf_operator.stage.__main__; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert "ccf_operator.controller.backups" in done.stdout.split()

@@ -15,7 +15,7 @@ MAIN = "import sys; from ccf_operator.backup.__main__ import main; main(sys.argv
 
 
 @pytest.mark.parametrize("kind", ["600 MB", "deep", "many empty chunks"])
-def test_an_oversized_manifest_ends_in_a_report(kind: str, tmp_path, wording) -> None:
+def test_oversized_manifest_is_reported_without_exhausting_memory(kind: str, tmp_path, wording) -> None:
     manifest = sparse_file(tmp_path / "bank" / "backups" / "one.json", 600_000_000)
     if kind != "600 MB":
         manifest.write_text("[" * 100_000 if kind == "deep" else json.dumps({"chunks": [{}] * 500_000}))
@@ -29,7 +29,7 @@ def test_an_oversized_manifest_ends_in_a_report(kind: str, tmp_path, wording) ->
     assert report.problem == wording
 
 
-def test_a_manifest_that_could_not_be_read_is_not_stored(tmp_path, monkeypatch) -> None:
+def test_manifest_above_the_size_limit_is_not_stored(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(object_store, "BACKUP_MANIFEST", BACKUP_MANIFEST._replace(maximum=100))
     store = store_in(tmp_path / "store")
     with written_on(tmp_path / "volume"), pytest.raises(LimitExceeded):

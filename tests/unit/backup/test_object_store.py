@@ -1,4 +1,4 @@
-"""What is told of a store that refuses, and what one is told."""
+"""Tests the headers sent to an S3 server, and the errors reported for its responses."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ANSWER = (
 
 
 class Refusing(BaseHTTPRequestHandler):
-    """Answers as S3 does where it does not take a token: by sending it back."""
+    """Rejects the session token and echoes it in the response, as S3 does."""
 
     def do_GET(self) -> None:
         self.send_response(400)
@@ -35,8 +35,8 @@ class Refusing(BaseHTTPRequestHandler):
         pass
 
 
-class Taking(BaseHTTPRequestHandler):
-    """Takes everything, and notes the headers."""
+class Accepting(BaseHTTPRequestHandler):
+    """Accepts every upload and records its headers."""
 
     headers_seen: ClassVar[list[dict[str, str]]] = []
 
@@ -68,7 +68,7 @@ def credentials(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_credentials_that_a_store_sends_back_are_not_told(credentials: Path) -> None:
+def test_error_omits_credentials_that_the_server_echoes(credentials: Path) -> None:
     with serving(Refusing) as endpoint:
         store = open_store(Location(prefix="bank", bucket="backups", endpoint=endpoint), credentials)
         with pytest.raises(StoreFailed, match="The provided token is malformed") as refused:
@@ -77,16 +77,16 @@ def test_credentials_that_a_store_sends_back_are_not_told(credentials: Path) -> 
     assert "key-id" not in str(refused.value)
 
 
-def test_a_store_is_told_how_to_encrypt(credentials: Path) -> None:
+def test_upload_has_the_server_side_encryption_headers(credentials: Path) -> None:
     key = "arn:aws:kms:eu-west-1:1:key/2"
     (credentials / "chunk").write_bytes(b"content")
-    with serving(Taking) as endpoint:
+    with serving(Accepting) as endpoint:
         location = Location("bank", "backups", endpoint, server_side_encryption="aws:kms", sse_kms_key_id=key)
         store = open_store(location, credentials)
         store.add_file(credentials / "chunk", hashlib.sha256(b"content").hexdigest(), 7)
-    [told] = Taking.headers_seen
-    assert told["x-amz-server-side-encryption"] == "aws:kms"
-    assert told["x-amz-server-side-encryption-aws-kms-key-id"] == key
+    [headers] = Accepting.headers_seen
+    assert headers["x-amz-server-side-encryption"] == "aws:kms"
+    assert headers["x-amz-server-side-encryption-aws-kms-key-id"] == key
 
 
 def test_connection_lost_during_a_download_is_a_storage_failure_and_not_corruption(credentials):

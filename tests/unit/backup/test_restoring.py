@@ -1,4 +1,4 @@
-"""A backup on a new volume: what a network that is to be recovered finds there."""
+"""Tests the restore of a backup to a new volume, from which a network then recovers."""
 
 from __future__ import annotations
 
@@ -52,8 +52,7 @@ def test_a_node_recovers_from_a_restored_volume(store: BackupStore, empty: Path)
     assert staged.survey.last_signed == TxID(2, 167)
 
 
-def test_what_comes_back_is_what_was_signed(store: BackupStore, empty: Path) -> None:
-    """By CCF's own reader."""
+def test_restored_ledger_passes_the_validator_of_ccf(store: BackupStore, empty: Path) -> None:
     restore(empty, wanted("first"), store, silent)
     validator = ccf.ledger.LedgerValidator()
     for chunk in ccf.ledger.Ledger([str(empty / "gen-0" / "ledger")]):
@@ -62,9 +61,7 @@ def test_what_comes_back_is_what_was_signed(store: BackupStore, empty: Path) -> 
     assert validator.last_verified_seqno == 167
 
 
-def test_a_restore_that_was_interrupted_begins_anew_and_a_finished_one_does_not(
-    store: BackupStore, empty: Path
-) -> None:
+def test_interrupted_restore_restarts_and_a_finished_restore_is_kept(store: BackupStore, empty: Path) -> None:
     (empty / "restoring" / "ledger").mkdir(parents=True)
     (empty / "restoring" / "ledger" / "ledger_1-42.committed").write_bytes(b"half")
     first = restore(empty, wanted("first"), store, silent)
@@ -73,17 +70,17 @@ def test_a_restore_that_was_interrupted_begins_anew_and_a_finished_one_does_not(
     assert fingerprints(empty) == before
 
 
-def test_a_finished_restore_stays_one_though_the_store_has_other_backups_by_now(
+def test_finished_restore_is_kept_after_the_stored_backups_change(
     store: BackupStore, empty: Path, tmp_path: Path
 ) -> None:
-    """Its pod's word was lost, and another pod looks."""
+    """The report of the first pod was lost, so a second pod runs."""
     first = restore(empty, wanted(), store, silent)
     copy(tmp_path / "volume", store, order("second"), NOON + timedelta(hours=1))
     store.remove_manifest("first")
     assert restore(empty, wanted(), store, silent) == first
 
 
-def test_nothing_appears_on_the_volume_from_a_damaged_backup(store: BackupStore, empty: Path, tmp_path: Path) -> None:
+def test_damaged_backup_creates_no_generation_on_the_volume(store: BackupStore, empty: Path, tmp_path: Path) -> None:
     manifest = tmp_path / "store" / "backups" / "first.json"
     manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "txId": "2.115"}))
     with pytest.raises(NotRestored, match=r"2\.167"):
@@ -91,27 +88,29 @@ def test_nothing_appears_on_the_volume_from_a_damaged_backup(store: BackupStore,
     assert not (empty / "gen-0").exists()
 
 
-def test_a_manifest_names_no_file_outside_of_a_ledger(store: BackupStore, empty: Path, tmp_path: Path) -> None:
+def test_manifest_with_a_path_outside_the_ledger_directory_is_rejected(
+    store: BackupStore, empty: Path, tmp_path: Path
+) -> None:
     manifest = tmp_path / "store" / "backups" / "first.json"
     manifest.write_text(manifest.read_text().replace("ledger_1-42.committed", "../ledger_1-42.committed"))
     with pytest.raises(ValueError, match=r"\.\./ledger_1-42\.committed"):
         restore(empty, wanted("first"), store, silent)
 
 
-def test_no_file_comes_along_that_the_ledger_does_not_need(
+def test_manifest_with_an_overlapping_chunk_is_rejected(
     store: BackupStore, empty: Path, tmp_path: Path, wording
 ) -> None:
-    """Nobody would have verified it."""
+    """Verification would not read the extra chunk."""
     manifest = tmp_path / "store" / "backups" / "first.json"
-    said = json.loads(manifest.read_text())
-    beside = {**said["chunks"][0], "name": "ledger_1-7.committed"}
-    manifest.write_text(json.dumps({**said, "chunks": [*said["chunks"], beside]}))
+    document = json.loads(manifest.read_text())
+    overlapping = {**document["chunks"][0], "name": "ledger_1-7.committed"}
+    manifest.write_text(json.dumps({**document, "chunks": [*document["chunks"], overlapping]}))
     with pytest.raises(NotRestored) as refused:
         restore(empty, wanted("first"), store, silent)
     assert str(refused.value) == wording
 
 
-def test_a_volume_in_use_is_left_alone(store: BackupStore, tmp_path: Path, wording) -> None:
+def test_restore_refuses_a_volume_that_has_another_ledger(store: BackupStore, tmp_path: Path, wording) -> None:
     before = fingerprints(tmp_path / "volume")
     with pytest.raises(NotRestored) as refused:
         restore(tmp_path / "volume", wanted("first"), store, silent)
@@ -119,7 +118,7 @@ def test_a_volume_in_use_is_left_alone(store: BackupStore, tmp_path: Path, wordi
     assert fingerprints(tmp_path / "volume") == before
 
 
-def test_the_commands_say_what_they_have_done(tmp_path: Path, empty: Path, wording) -> None:
+def test_commands_write_their_reports_to_the_termination_log(tmp_path: Path, empty: Path, wording) -> None:
     with_snapshots(tmp_path / "volume")
     (tmp_path / "scratch").mkdir()
     location, log = Location(prefix="default/bank"), tmp_path / "log"
@@ -142,7 +141,7 @@ def test_the_commands_say_what_they_have_done(tmp_path: Path, empty: Path, wordi
     assert parse_scan(log.read_text()).problems == wording
 
 
-def test_the_volume_of_a_snapshot_is_shown_only_if_it_is_whole(tmp_path: Path, wording) -> None:
+def test_restore_from_a_volume_snapshot_fails_when_a_chunk_is_missing(tmp_path: Path, wording) -> None:
     with_snapshots(tmp_path)
     assert read_restored_snapshot(tmp_path, silent).annotation is not None
     next(tmp_path.glob("gen-0/ledger/ledger_*-115.committed")).unlink()
@@ -151,8 +150,10 @@ def test_the_volume_of_a_snapshot_is_shown_only_if_it_is_whole(tmp_path: Path, w
     assert str(refused.value) == wording
 
 
-def test_a_restored_volume_says_which_versions_wrote_it(store: BackupStore, empty: Path, tmp_path: Path) -> None:
-    """By that an image that is too old for it is refused."""
+def test_restored_volume_reports_the_ccf_versions_of_the_backup(
+    store: BackupStore, empty: Path, tmp_path: Path
+) -> None:
+    """The operator uses these versions to reject an image that is too old for the ledger."""
     versions = LedgerVersions(oldest="6.0.28", newest="7.0.22", running="7.0.22", running_since=50)
     copy(tmp_path / "volume", store, order("second", versions=versions.model_dump()))
     annotation = restore(empty, wanted("second"), store, silent).annotation

@@ -32,7 +32,7 @@ def test_the_last_backups_and_the_furthest_of_each_day_are_kept() -> None:
 
 @pytest.mark.parametrize("error", [CENTURY, -CENTURY / 2, 3 * DAY, -3 * DAY])
 @pytest.mark.parametrize("wrong", ["0-1", "3-2", "4-0", "4-1", "5-1", "5-2"])
-def test_a_wrong_time_displaces_no_other_backup(wrong: str, error: timedelta) -> None:
+def test_wrong_timestamp_does_not_expire_other_backups(wrong: str, error: timedelta) -> None:
     backups = three_a_day({wrong: NOON + int(wrong[0]) * DAY + error})
     assert kept(backups, keep_last=2) == {"5-2", "5-1"}
     if (wrong, error) != ("5-2", 3 * DAY):  # Nothing contradicts this time, so the schedule seems to have paused.
@@ -40,11 +40,11 @@ def test_a_wrong_time_displaces_no_other_backup(wrong: str, error: timedelta) ->
     assert len(kept(backups, keep_daily=3)) <= 6
 
 
-def test_a_backup_from_the_future_expires_in_its_turn() -> None:
+def test_backup_with_a_future_timestamp_expires_in_ledger_order() -> None:
     assert kept(three_a_day({"0-1": NOON + CENTURY}), keep_daily=3) == {"5-2", "4-2", "3-2"}
 
 
-def test_the_scheduled_time_decides_the_day() -> None:
+def test_daily_retention_groups_backups_by_their_scheduled_time() -> None:
     backups = [backup(backup_name("hourly", NOON + day * DAY), day + 1, at=NOON) for day in range(5)]
     assert kept(backups, keep_daily=3) == {one.backup for one in backups[2:]}
 
@@ -77,7 +77,7 @@ def test_the_furthest_verified_backup_outlasts_unverified_ones() -> None:
     assert kept(backups, intact=["c"]) == {"c", "e"}
 
 
-def test_a_damaged_backup_does_not_count() -> None:
+def test_damaged_backup_does_not_count_toward_keep_last() -> None:
     backups = [backup(name, seqno) for seqno, name in enumerate("abcd", 1)]
     assert kept(backups, keep_last=2, damaged=["a", "c"]) == {"b", "c", "d"}
 

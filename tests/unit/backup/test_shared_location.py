@@ -180,7 +180,7 @@ def test_a_backup_is_not_completed_if_a_reused_file_has_disappeared(place, monke
     assert place.store.manifest_names() == ["first"]
 
 
-def test_objects_of_other_tools_are_reported_and_left_alone(place) -> None:
+def test_objects_of_other_tools_are_reported_and_not_deleted(place) -> None:
     place.back_up("first")
     manifest = (place.root / "backups/first.json").read_bytes()
     foreign = {
@@ -203,7 +203,7 @@ def test_objects_of_other_tools_are_reported_and_left_alone(place) -> None:
 
 
 @pytest.mark.parametrize("damage", ["torn", "empty", "certificate", "renamed", "refused", "only listed"])
-def test_an_unreadable_manifest_hides_nothing_and_is_never_passed_over(place, damage, monkeypatch) -> None:
+def test_unreadable_manifest_blocks_only_the_default_restore_and_file_deletion(place, damage, monkeypatch) -> None:
     place.back_up("first")
     place.back_up("broken")
     file, read = place.root / "backups/broken.json", place.store.manifest
@@ -257,7 +257,7 @@ def test_an_expired_backup_that_is_still_listed_is_not_unreadable(place, monkeyp
 
 
 @pytest.mark.parametrize("failure", [Failure.ACCESS_DENIED, Failure.OBJECT_ARCHIVED, None])
-def test_an_unreadable_earlier_version_hides_nothing_and_is_never_passed_over(place, failure, monkeypatch) -> None:
+def test_unreadable_earlier_version_blocks_only_the_default_restore(place, failure, monkeypatch) -> None:
     place.back_up("first")
     read, hidden = place.store.manifest, Version("backups/deleted.json", "1")
 
@@ -293,7 +293,7 @@ def test_a_backup_that_cannot_be_deleted_does_not_stop_retention(place) -> None:
     assert (report.removed, report.retention_failed) == (("second",), True)
 
 
-def test_an_outage_is_not_taken_for_unreadable_manifests(place, monkeypatch) -> None:
+def test_repeated_timeouts_are_reported_as_a_storage_failure(place, monkeypatch) -> None:
     def unreachable(name):
         raise StoreFailed(Failure.STORE_UNREACHABLE, "The request timed out.")
 

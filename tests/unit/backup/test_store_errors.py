@@ -60,7 +60,7 @@ def library_error(status, body, prefix="bank"):
 
 
 @pytest.mark.parametrize(("status", "body", "failure"), RESPONSES)
-def test_a_response_is_classified(status, body, failure):
+def test_error_response_maps_to_its_failure_reason(status, body, failure):
     failed = request_failed("a file", library_error(status, body))
     assert (failed.failure, failed.status) == (failure, status)
     assert "hidden" not in str(failed)
@@ -70,7 +70,7 @@ def test_a_prefix_does_not_change_the_cause():
     assert request_failed("a file", library_error(500, "", prefix="AccessDenied")).failure is Failure.STORE_FAILING
 
 
-def test_the_message_says_what_to_do(wording):
+def test_error_messages_include_advice_for_their_cause(wording):
     messages = {failure: str(request_failed("files", library_error(*response))) for *response, failure in RESPONSES}
     assert "\n".join(messages.values()) == wording
 

@@ -1,4 +1,4 @@
-"""A backup that is read back long after it was made."""
+"""Tests the verification of existing backups and volume snapshots."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ def first_chunk(store: Path) -> Path:
     return store / "files" / str(json.loads((store / MANIFEST).read_text())["chunks"][0]["digest"])
 
 
-def invent_a_service(store: Path) -> None:
-    said = json.loads((store / MANIFEST).read_text())
-    (store / MANIFEST).write_text(json.dumps({**said, "services": said["services"] * 2}))
+def duplicate_services(store: Path) -> None:
+    document = json.loads((store / MANIFEST).read_text())
+    (store / MANIFEST).write_text(json.dumps({**document, "services": document["services"] * 2}))
 
 
 @pytest.mark.parametrize(
@@ -36,11 +36,13 @@ def invent_a_service(store: Path) -> None:
         (lambda store: first_chunk(store).write_text("other"), "ledger_1-42.committed"),
         (lambda store: (store / MANIFEST).unlink(), "first"),
         (lambda store: (store / MANIFEST).write_text("{"), ""),
-        (invent_a_service, ""),
+        (duplicate_services, ""),
     ],
     ids=["chunk gone", "chunk changed", "manifest gone", "manifest torn", "chain of services"],
 )
-def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path], object], told: str, wording) -> None:
+def test_verification_names_the_damage_and_changes_nothing(
+    tmp_path: Path, harm: Callable[[Path], object], told: str, wording
+) -> None:
     with_snapshots(tmp_path / "volume")
     copy(tmp_path / "volume", store := store_in(tmp_path / "store"), order("first"))
     whole = verify_stored(store, "first", tmp_path / "scratch", silent)
@@ -64,18 +66,18 @@ def test_what_has_happened_to_it_is_named(tmp_path: Path, harm: Callable[[Path],
         ("middle-chunk-missing", False),
     ],
 )
-def test_the_snapshot_of_a_volume_may_end_in_the_middle_of_a_write(tmp_path: Path, ledger: str, whole: bool) -> None:
+def test_volume_verification_accepts_a_torn_tail_but_rejects_damage(tmp_path: Path, ledger: str, whole: bool) -> None:
     shutil.copytree(FIXTURES / "ledgers" / "damaged" / ledger / "ledger", tmp_path / "gen-0" / "ledger")
     assert verify_volume(tmp_path, 0, silent).verified is whole
 
 
-def test_an_empty_volume_is_no_backup(tmp_path: Path) -> None:
+def test_empty_volume_fails_verification(tmp_path: Path) -> None:
     assert verify_volume(tmp_path, 0, silent).verified is False
 
 
 def test_a_manifest_of_an_earlier_operator_keeps_its_digest() -> None:
-    """Else an upgrade would have all backups found damaged: a field that is added must be None by default."""
-    said = {
+    """A new field must default to None. Otherwise, every backup would be reported as damaged after an upgrade."""
+    document = {
         **{"version": 1, "backup": "b", "backupUid": "u", "network": "n", "namespace": "s", "networkUid": "v"},
         **{"node": "n-0", "createdAt": "2026-03-01T12:00:00.123456Z", "txId": "2.9", "recoveryCount": 0},
         "services": [{"certificate": "PEM", "recoveryCount": 0, "since": 1}],
@@ -83,5 +85,5 @@ def test_a_manifest_of_an_earlier_operator_keeps_its_digest() -> None:
         "snapshots": [],
         "versions": {"oldest": "6.0.1", "newest": "7.0.22", "running": "7.0.22", "runningSince": 5},
     }
-    stored = json.dumps(said, indent=1).encode()
+    stored = json.dumps(document, indent=1).encode()
     assert digest_manifest(load(stored)) == hashlib.sha256(stored).hexdigest()

@@ -118,7 +118,7 @@ def test_a_failed_sync_fails_the_backup(volume, share, monkeypatch, number, fail
     assert (store.manifest_names(), list(share.rglob("*#*"))) == ([], [])
 
 
-def test_a_large_file_that_changed_leaves_nothing(share, tmp_path):
+def test_large_file_with_a_wrong_digest_is_not_stored(share, tmp_path):
     (tmp_path / "large").write_bytes(bytes(PART + 1))
     with pytest.raises(Corrupted):
         open_store(Location("bank"), share).add_file(tmp_path / "large", "0" * 64, PART + 1)

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 FILES, MANIFESTS, EXPIRED = "files", "backups", "expired"
 PIECE = 1 << 20
+_DOWNLOAD_PIECE = 1 << 18
+"""Larger pieces need more memory, and are no faster."""
 
 _DIGEST = re.compile(r"[0-9a-f]{64}")
 _MANIFEST_KEY = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]*)\.json")
@@ -197,7 +199,7 @@ class BackupStore:
         read, stored = hashlib.sha256(), self._client.get(f"{FILES}/{digest}", f"file {digest}", version)
 
         def received() -> Iterator[Buffer]:
-            for piece in read_pieces(stored, PIECE):
+            for piece in read_pieces(stored, _DOWNLOAD_PIECE):
                 read.update(piece)
                 self._advance()
                 yield piece

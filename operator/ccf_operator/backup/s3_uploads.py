@@ -12,8 +12,11 @@ from html import escape
 from io import BytesIO
 
 from ccf_operator.backup.s3_requests import SignedRequests, parse_xml, required_text
-from ccf_operator.backup.store_client import PARALLEL, PART
+from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
+
+_PARALLEL = 3
+"""Concurrent parts. The storage library sends one more, but it does not need the memory of httpx and botocore."""
 
 
 class Md5Uploader:
@@ -45,10 +48,10 @@ class Md5Uploader:
         try:
             sent: list[str] = []
             sending: deque[Future[str]] = deque()
-            with ThreadPoolExecutor(PARALLEL, thread_name_prefix="part") as pool:
+            with ThreadPoolExecutor(_PARALLEL, thread_name_prefix="part") as pool:
                 for number, part in enumerate(_parts(pieces), 1):
                     sending.append(pool.submit(send_part, number, part))
-                    if len(sending) == PARALLEL:
+                    if len(sending) == _PARALLEL:
                         sent.append(sending.popleft().result())
                 sent += (one.result() for one in sending)
             document = f'<CompleteMultipartUpload xmlns="{_NAMESPACE}">{"".join(sent)}</CompleteMultipartUpload>'

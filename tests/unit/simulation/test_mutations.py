@@ -459,7 +459,7 @@ MUTATIONS = (
         "what runs and is on no record is ended",
         "domain.status_repair.stale_status.may_run_ccf",
         lambda _machines, _pod, _now: False,
-        UnitTest("domain.status_repair.test_stale_status", "test_nothing_that_runs_is_ended_for_want_of_a_record"),
+        UnitTest("domain.status_repair.test_stale_status", "test_running_pod_without_a_record_is_not_deleted"),
     ),
     Mutation(
         1,
@@ -468,7 +468,7 @@ MUTATIONS = (
         lambda _status, _pod: None,
         UnitTest(
             "domain.status_repair.test_stale_status",
-            "test_nothing_is_decided_from_a_status_that_is_older",
+            "test_outdated_status_blocks_the_network_and_changes_no_workload",
             {"what": "a pod that has ended and wrote the ledger on record"},
         ),
     ),
@@ -485,7 +485,7 @@ MUTATIONS = (
         "domain.adoption.volume_annotations.is_older",
         lambda _status, _annotation, _known: False,
         UnitTest(
-            "domain.status_repair.test_stale_status", "test_a_network_that_is_deleted_writes_nothing_older_on_its_way"
+            "domain.status_repair.test_stale_status", "test_network_deletion_does_not_overwrite_a_newer_pvc_annotation"
         ),
     ),
     Mutation(
@@ -506,7 +506,7 @@ MUTATIONS = (
         _nothing,
         UnitTest(
             "domain.status_repair.test_edited_status",
-            "test_no_node_of_a_service_is_ended_because_its_record_says_so",
+            "test_unjustified_stop_of_a_member_node_is_revoked",
             {"heard": False},
         ),
     ),
@@ -517,7 +517,7 @@ MUTATIONS = (
         _never,
         UnitTest(
             "domain.status_repair.test_edited_status",
-            "test_a_node_said_to_have_ended_that_serves_is_neither_released_nor_replaced",
+            "test_serving_node_recorded_as_terminated_is_neither_released_nor_replaced",
         ),
     ),
     Mutation(
@@ -527,7 +527,7 @@ MUTATIONS = (
         timedelta(days=1),
         UnitTest(
             "domain.status_repair.test_edited_status",
-            "test_a_mark_that_nobody_has_reached_is_taken_back",
+            "test_high_water_mark_above_the_commit_of_every_node_is_corrected",
             {"seen_at": -60, "tx_id": "999.1"},
         ),
     ),
@@ -545,7 +545,7 @@ MUTATIONS = (
         lambda *_of_what: "start",
         UnitTest(
             "domain.decisions.test_start_recovery",
-            "test_a_token_that_was_used_is_not_good_again_although_it_was_called_off",
+            "test_token_of_an_aborted_start_cannot_be_reused",
         ),
     ),
     Mutation(
@@ -562,7 +562,7 @@ MUTATIONS = (
         _no,
         UnitTest(
             "domain.nodes.test_unreported",
-            "test_a_majority_that_was_rejected_is_suspected_and_nothing_is_begun_nor_ended",
+            "test_rejected_majority_is_suspected_without_a_recovery_or_pod_deletion",
             {"seconds": 60},
         ),
     ),
@@ -573,7 +573,7 @@ MUTATIONS = (
         _no,
         UnitTest(
             "domain.membership.test_joiner_state",
-            "test_one_that_may_have_started_is_left_alone",
+            "test_joiner_that_may_have_started_is_not_stopped_without_a_primary",
             {"fields": {"pods": {"j": pod_view("j", machine="m2")}}},
         ),
     ),
@@ -584,7 +584,7 @@ MUTATIONS = (
         _no,
         UnitTest(
             "domain.recovery.test_attempt_steps",
-            "test_an_attempt_begins_only_when_who_runs_has_had_its_full_time_to_contradict",
+            "test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out",
         ),
     ),
     Mutation(
@@ -603,7 +603,9 @@ MUTATIONS = (
         "a deadlock is judged without the silent nodes",
         "domain.quorum.survivors.nodes_without_answer",
         lambda _context: [],
-        UnitTest("domain.quorum.test_deadlock", "test_a_silent_node_outside_every_configuration_prevents_the_proof"),
+        UnitTest(
+            "domain.quorum.test_deadlock", "test_unresponsive_node_outside_every_configuration_prevents_the_proof"
+        ),
     ),
     Mutation(
         2,
@@ -683,7 +685,7 @@ MUTATIONS = (
         "a loss is not proven again",
         "domain.steps.attempt.reconcile_joiners",
         _without_need,
-        UnitTest("domain.recovery.test_recovered_network", "test_nothing_goes_on_while_the_loss_is_doubted"),
+        UnitTest("domain.recovery.test_recovered_network", "test_recovery_pauses_while_the_quorum_loss_is_in_doubt"),
     ),
     Mutation(
         2,
@@ -713,7 +715,7 @@ MUTATIONS = (
         _no,
         UnitTest(
             "domain.test_refused",
-            "test_no_candidate_starts_beside_a_node_that_is_only_said_to_be_gone_until_its_pod_is_let_go",
+            "test_candidate_starts_only_after_the_pod_of_an_out_of_service_node_is_released",
             {"held": True},
         ),
     ),
@@ -722,7 +724,7 @@ MUTATIONS = (
         "a candidate whose pod is refused is called late",
         "domain.recovery.candidates.refusal_of_node",
         lambda *_of_whom: None,
-        UnitTest("domain.test_refused", "test_a_candidate_whose_pod_is_refused_is_never_late_and_says_who_refuses_it"),
+        UnitTest("domain.test_refused", "test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook"),
     ),
     Mutation(
         3,
@@ -798,7 +800,7 @@ MUTATIONS = (
         _no,
         UnitTest(
             "domain.membership.test_joiner_state",
-            "test_one_whose_process_has_been_seen_is_waited_for_in_whatever_state_its_pod_is",
+            "test_start_deadline_does_not_apply_to_a_joiner_that_has_run",
         ),
     ),
     Mutation(
@@ -1044,7 +1046,10 @@ MUTATIONS = (
         "what was heard while the network was at rest is forgotten",
         "domain.quorum.service.committed_before",
         lambda _: None,
-        UnitTest("domain.quorum.test_service", "test_what_was_heard_before_all_witnesses_ended_counts"),
+        UnitTest(
+            "domain.quorum.test_service",
+            "test_previously_observed_commit_of_the_same_service_raises_the_high_water_mark",
+        ),
     ),
     Mutation(
         10,
@@ -1133,7 +1138,7 @@ MUTATIONS = (
         lambda _joined, _ended: True,
         UnitTest(
             "domain.recovery.test_orphaned_joiners",
-            "test_those_that_have_ended_can_have_opened_it_only_as_a_majority",
+            "test_opening_is_ruled_out_unless_terminated_nodes_could_form_a_majority",
             {"joined": 1, "ended": 2, "excluded": False},
         ),
     ),
@@ -1179,7 +1184,7 @@ MUTATIONS = (
         lambda _context: (),
         UnitTest(
             "domain.governance.test_certificates",
-            "test_the_condition",
+            "test_condition_reports_valid_expiring_and_expired_certificates",
             {"left": 1, "status": "True", "reason": "RunOutSoon"},
         ),
     ),
@@ -1188,7 +1193,7 @@ MUTATIONS = (
         "claims go with the network",
         "render.claim.claim",
         _owned,
-        UnitTest("render.test_claim", "test_nothing_takes_the_ledger_with_it"),
+        UnitTest("render.test_claim", "test_pvc_has_no_owner_reference_but_identifies_its_network_and_node"),
     ),
     Mutation(
         16,
@@ -1230,37 +1235,35 @@ MUTATIONS = (
         "joiners fetch snapshots",
         "render.ccf_config.config_json",
         _with_snapshots,
-        UnitTest(
-            "render.test_ccf_config", "test_a_joiner_fetches_no_snapshot_and_is_noticed_before_the_primary_misses_it"
-        ),
+        UnitTest("render.test_ccf_config", "test_joiner_fetches_no_snapshot_and_retries_within_the_election_timeout"),
     ),
     Mutation(
         18,
         "whoever answers is the node",
         "ccf.pinned_tls.PeerIdentity.admit",
         _admits_anybody,
-        UnitTest("ccf.test_node_client", "test_an_impostor_is_sent_nothing"),
+        UnitTest("ccf.test_node_client", "test_no_request_is_sent_to_a_node_with_the_wrong_id"),
     ),
     Mutation(
         18,
         "every contact is the first",
         "ccf.pinned_tls.PeerIdentity.__init__",
         _is_never_admitted_twice,
-        UnitTest("ccf.test_node_client", "test_an_impostor_is_sent_nothing"),
+        UnitTest("ccf.test_node_client", "test_no_request_is_sent_to_a_node_with_the_wrong_id"),
     ),
     Mutation(
         18,
         "a node may become another",
         "domain.steps.node_records.update_identity",
         _every_joiner_is_new,
-        UnitTest("domain.nodes.test_records", "test_the_node_id_is_that_of_the_first_contact"),
+        UnitTest("domain.nodes.test_records", "test_node_id_is_recorded_at_first_contact_and_never_overwritten"),
     ),
     Mutation(
         18,
         "any service may endorse a node",
         "model.identity.endorsed_by",
         _yes,
-        UnitTest("ccf.test_pinned_tls", "test_the_right_node_endorsed_by_another_service_of_the_same_name_is_not"),
+        UnitTest("ccf.test_pinned_tls", "test_node_endorsed_by_another_service_with_the_same_name_is_rejected"),
     ),
     Mutation(
         19,
@@ -1290,7 +1293,7 @@ MUTATIONS = (
         lambda _candidate, found: found,
         UnitTest(
             "domain.recovery.test_results",
-            "test_what_a_snapshot_may_be_to_blame_for_is_tried_without",
+            "test_damage_or_timeout_with_a_snapshot_is_retried",
             {"result": CandidateResult.DAMAGED},
         ),
     ),
@@ -1326,7 +1329,7 @@ MUTATIONS = (
         lambda _status, _attempt, spec, _candidate: LedgerHistory(least_snapshot=spec.snapshots.tx_count),
         UnitTest(
             "domain.recovery.test_attempt_steps",
-            "test_a_candidate_that_fails_with_a_snapshot_is_followed_by_one_without",
+            "test_candidate_that_fails_with_a_snapshot_is_retried_without_it",
             {"snapshot": 167, "exit_code": 1, "next_ones": [None]},
         ),
     ),
@@ -1384,7 +1387,7 @@ MUTATIONS = (
         lambda context, *_: LedgerHistory(least_snapshot=context.spec.snapshots.tx_count),
         UnitTest(
             "domain.membership.test_ledger_history",
-            "test_whoever_joins_one_that_has_started_from_a_snapshot_must_start_there_or_later",
+            "test_joiner_requires_a_snapshot_at_least_as_recent_as_the_startup_snapshot_of_its_target",
         ),
     ),
     Mutation(
@@ -1394,7 +1397,7 @@ MUTATIONS = (
         _all_before,
         UnitTest(
             "domain.nodes.test_scrubbing",
-            "test_which_generations_are_removed",
+            "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
             {"retention": None, "lineage": (2,), "recovering": False, "removed": []},
         ),
     ),
@@ -1405,7 +1408,7 @@ MUTATIONS = (
         _all_before,
         UnitTest(
             "domain.nodes.test_scrubbing",
-            "test_which_generations_are_removed",
+            "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
             {"retention": "KeepLineages", "lineage": (0, 2), "recovering": False, "removed": [1]},
         ),
     ),
@@ -1416,7 +1419,7 @@ MUTATIONS = (
         _yes,
         UnitTest(
             "domain.nodes.test_scrubbing",
-            "test_which_generations_are_removed",
+            "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
             {"retention": "KeepLineages", "lineage": (2,), "recovering": True, "removed": []},
         ),
     ),
@@ -1449,7 +1452,7 @@ MUTATIONS = (
         _all_before,
         UnitTest(
             "domain.nodes.test_scrubbing",
-            "test_of_which_earlier_generations_snapshots_are_pruned",
+            "test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval",
             {"retention": "KeepAll", "after": 3600, "pruned": [0, 6]},
         ),
     ),
@@ -1469,14 +1472,14 @@ MUTATIONS = (
         "every volume has room for a joiner",
         "domain.membership.volume_room.lacks_room",
         lambda _context, _volume: False,
-        UnitTest("domain.membership.test_volume_room", "test_a_joiner_goes_where_there_is_room"),
+        UnitTest("domain.membership.test_volume_room", "test_joiner_uses_only_volumes_with_enough_disk_space"),
     ),
     Mutation(
         25,
         "every new volume is backfilled at once",
         "domain.membership.backfill.may_backfill",
         _yes,
-        UnitTest("domain.membership.test_backfill", "test_one_new_volume_at_a_time_is_backfilled"),
+        UnitTest("domain.membership.test_backfill", "test_only_one_new_volume_is_backfilled_at_a_time"),
     ),
     Mutation(
         25,
@@ -1485,7 +1488,7 @@ MUTATIONS = (
         lambda _status: set(),
         UnitTest(
             "domain.membership.test_backfill",
-            "test_its_volume_does_not_count_for_a_recovery_even_when_its_node_has_ended",
+            "test_volume_with_an_unfinished_backfill_does_not_count_for_a_recovery",
         ),
     ),
     Mutation(
@@ -1538,7 +1541,7 @@ MUTATIONS = (
         lambda _volume: False,
         UnitTest(
             "domain.membership.test_ledger_history",
-            "test_a_ledger_that_is_known_to_be_damaged_is_not_taken_over",
+            "test_ledger_known_to_be_damaged_is_not_reused",
             {"generation": 3, "damage": "rot", "lineage": []},
         ),
     ),
@@ -1588,9 +1591,7 @@ MUTATIONS = (
         "candidates start from snapshots that joiners cannot be sent",
         "domain.membership.ledger_history.least_snapshot_of_candidates",
         lambda _status, spec, _checks: spec.snapshots.tx_count,
-        UnitTest(
-            "domain.recovery.test_fencing", "test_candidates_read_all_where_a_volume_could_not_be_read_beside_its_node"
-        ),
+        UnitTest("domain.recovery.test_fencing", "test_candidates_use_no_snapshot_if_a_volume_could_not_be_scrubbed"),
     ),
     Mutation(
         24,
@@ -1606,7 +1607,7 @@ MUTATIONS = (
         lambda context, joiner, _sender: context.status.node(joiner.join_target),
         UnitTest(
             "domain.membership.test_ledger_history",
-            "test_after_a_joiner_that_got_no_snapshot_the_nodes_take_turns_to_send",
+            "test_source_rotates_after_a_joiner_received_no_snapshot",
             {"no_snapshot": True, "generation": 1, "silent": "", "source": "b"},
         ),
     ),
@@ -1642,7 +1643,7 @@ MUTATIONS = (
         lambda joiners, _trusted, _copying: list(joiners),
         UnitTest(
             "domain.membership.test_scaling",
-            "test_members_are_asked_for_one_joiner_at_a_time_that_copies_a_long_ledger",
+            "test_members_are_asked_to_trust_one_joiner_at_a_time_if_the_ledger_is_long",
             {"trusted": "abc", "tx_count": 10, "from_snapshot": "", "silent": "", "expected": "d"},
         ),
     ),
@@ -1651,7 +1652,11 @@ MUTATIONS = (
         "a volume without a node is never read",
         "domain.nodes.scrubbing.spare_volumes",
         lambda _context: [],
-        UnitTest("domain.nodes.test_spare_volumes", "test_when_it_is_read", {"spare": {}, "is_due": True}),
+        UnitTest(
+            "domain.nodes.test_spare_volumes",
+            "test_spare_volume_with_a_ledger_of_this_service_is_scrubbed_once_per_interval",
+            {"spare": {}, "is_due": True},
+        ),
     ),
     Mutation(
         27,
@@ -1660,7 +1665,7 @@ MUTATIONS = (
         lambda _context, _target: False,
         UnitTest(
             "domain.membership.test_ledger_history",
-            "test_one_joiner_after_the_other_copies_a_long_ledger",
+            "test_active_joiner_without_a_snapshot_counts_as_copying_a_long_ledger",
             {"last_signed": 100, "joiner": {}, "said": "PartOfPublicNetwork", "after": 0, "expected": True},
         ),
     ),
@@ -1669,7 +1674,10 @@ MUTATIONS = (
         "snapshots are as far apart where entries are large",
         "domain.nodes.volume_use.snapshot_spacing",
         lambda snapshots_spec, _check: snapshots_spec.tx_count,
-        UnitTest("domain.governance.test_snapshots", "test_without_a_member_the_primary_is_asked_once_for_growth"),
+        UnitTest(
+            "domain.governance.test_snapshots",
+            "test_ledger_growth_triggers_one_snapshot_request_without_an_operator_member",
+        ),
     ),
     Mutation(
         28,
@@ -1804,6 +1812,13 @@ MUTATIONS = (
 
 def test_every_mutation_target_is_a_public_name() -> None:
     assert [mutation.target for mutation in MUTATIONS if re.search(r"\._[a-z]", mutation.target)] == []
+
+
+def test_every_mutation_names_an_existing_target_and_test() -> None:
+    for mutation in MUTATIONS:
+        resolve_name(f"{PACKAGE}.{mutation.target}")
+        if isinstance(test := mutation.shown_by, UnitTest):
+            signature(test.function).bind_partial(**test.parameters)
 
 
 def test_every_rule_has_a_mutation() -> None:

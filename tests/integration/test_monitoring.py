@@ -144,7 +144,7 @@ def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Pa
     recording.history.accept()
     recording.history.submit_shares()
     again = recording.advance(30)
-    assert recording.history.is_whole()
+    assert recording.history.is_healthy()
 
     cases = [
         {

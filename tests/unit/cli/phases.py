@@ -80,7 +80,7 @@ def suspected() -> World:
     """Return a world in which two CCF nodes and their Kubernetes nodes are unreachable."""
     world = running()
     for name in world.serving()[:2]:
-        world.history.cluster.lose_sight(world.pods[name].machine or "")
+        world.history.cluster.disconnect_host(world.pods[name].machine or "")
     world.settle()
     world.now += timedelta(minutes=2)
     world.settle()
@@ -144,7 +144,7 @@ def volumes_found() -> World:
     world = running()
     world.delete()
     world.settle()
-    world.create_again()
+    world.recreate()
     world.settle()
     return world
 
@@ -156,7 +156,7 @@ def volumes_being_read() -> World:
     world.forget_annotations()
     for volume in sorted(world.claims)[:2]:
         world.machines[world.claims[volume].machine or ""].cut = True
-    world.create_again()
+    world.recreate()
     world.settle()
     return world
 

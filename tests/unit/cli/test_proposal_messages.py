@@ -262,7 +262,7 @@ PENDING = {given.node_id("j"): "Pending"}
 
 def session_with_joiner(**fields: Any):
     at = session()
-    targets = given.record("living"), given.record("silent"), given.record("dead", ended=given.end())
+    targets = given.record("living"), given.record("silent"), given.record("dead", ended=given.terminated())
     at.access.network.status.nodes = [*targets, given.record("j", **{"join_target": "living", **fields})]
     at.access.network.status.quorum = given.quorum_without("silent")
     return at
@@ -277,7 +277,7 @@ def test_a_joiner_with_a_responsive_target_is_trusted() -> None:
 @pytest.mark.parametrize(
     ("fields", "exit_code"),
     [
-        pytest.param({"ended": given.end()}, Exit.UNSAFE, id="ended"),
+        pytest.param({"ended": given.terminated()}, Exit.UNSAFE, id="ended"),
         pytest.param({"join_target": "dead"}, Exit.UNSAFE, id="target ended"),
         pytest.param({"join_target": "silent"}, Exit.NOT_NOW, id="target silent"),
     ],

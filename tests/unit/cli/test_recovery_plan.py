@@ -24,7 +24,11 @@ from ccf_operator.model.txid import TxID
 from unit.cli import phases
 from unit.cli.phases import WORLDS, ObservedNetwork, observe
 from unit.domain.given import UID, at, survey
-from unit.domain.recovery.both_services import both, both_lost, seen_both
+from unit.domain.recovery.both_services import (
+    two_services_observation,
+    two_services_status,
+    world_with_both_services_lost,
+)
 from unit.domain.world import World
 
 
@@ -174,7 +178,7 @@ def test_the_screen_shows_the_decision_that_started_an_attempt() -> None:
 
 
 def test_two_running_services_offer_approve_and_abort() -> None:
-    status = decide(seen_both(both())).status
+    status = decide(two_services_observation(two_services_status())).status
     network = Network("bank", "default", UID, {}, status)
     result = plan(network)
     assert commands(result) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
@@ -186,12 +190,12 @@ def test_two_running_services_offer_approve_and_abort() -> None:
             at(11),
             CCFRecoveryDecisionSpec(network="bank", token=decision.token, action=decision.action),
         )
-        effects = decide(replace(seen_both(status, after=11), decisions=(made_by,))).effects
+        effects = decide(replace(two_services_observation(status, after=11), decisions=(made_by,))).effects
         assert [e.state.value for e in effects if isinstance(e, AnswerDecision)] == ["Applied"]
 
 
 def test_two_lost_services_offer_approve_and_abort() -> None:
-    result = plan(Network("bank", "default", UID, {}, both_lost("2.9999").status))
+    result = plan(Network("bank", "default", UID, {}, world_with_both_services_lost("2.9999").status))
     assert commands(result) == ["kubectl ccf recovery approve bank", "kubectl ccf recovery abort bank"]
     assert "2.9999" in result.possible_loss[0]
 

@@ -40,7 +40,7 @@ def awaiting_adoption() -> World:
         del world.claims[name]
     annotation = json.loads(world.annotations[volume][VOLUME_ANNOTATION])
     world.annotations[volume][VOLUME_ANNOTATION] = json.dumps({**annotation, "backup": BACKUP})
-    world.create_again()
+    world.recreate()
     world.settle()
     return world
 

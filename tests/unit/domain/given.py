@@ -115,12 +115,12 @@ def machine(name: str = "m1", **fields: Any) -> MachineView:
     return MachineView(**{**known, **fields})
 
 
-def on(name: str = "m1", boot_id: str | None = "boot-m1") -> Machine:
+def host_record(name: str = "m1", boot_id: str | None = "boot-m1") -> Machine:
     """Return the status record of the Kubernetes node that a CCF node runs on."""
     return Machine(name=name, uid=f"uid-{name}", boot_id=boot_id)
 
 
-def end(
+def terminated(
     evidence: TerminationEvidence = TerminationEvidence.CONTAINER_TERMINATED, *, kept: bool = True, after: float = 0
 ) -> Ended:
     return Ended(evidence=evidence, at=at(after), exit_code=137, disk_kept=kept)
@@ -136,12 +136,12 @@ def record(name: str, **fields: Any) -> NodeRecord:
         "planned_at": START,
         "pod_uid": f"uid-{name}",
         "node_id": node_id(name),
-        "machine": on(),
+        "machine": host_record(),
     }
     return NodeRecord(**{**known, **fields})
 
 
-def made_of(name: str, image: str = "ccf:7", **fields: Any) -> NodeRecord:
+def record_with_image(name: str, image: str = "ccf:7", **fields: Any) -> NodeRecord:
     """Return the record of a node that was created from a spec with this image."""
     known = {"image": image, "entrypoint": spec().command, "revision": revision_digest(spec(image=image))}
     return record(name, **{**known, **fields})
@@ -216,7 +216,7 @@ def answers(
 
     Arguments identify nodes by name. `configs=None` means that the node has no consensus yet.
     """
-    said = (
+    reported = (
         None
         if configs is None
         else ConsensusDetails(
@@ -244,7 +244,7 @@ def answers(
         nodes=tuple(
             NodeRow(node_id(n), s, n == primary, {"client": f"{n}.bank-nodes:8080"}) for n, s in (rows or {}).items()
         ),
-        consensus=said,
+        consensus=reported,
         commit=TxID.parse(commit) if commit else None,
         ready_app=status == "Open" if ready_app is None else ready_app,
         ready_gov=True,

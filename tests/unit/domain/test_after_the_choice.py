@@ -131,7 +131,7 @@ def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> Non
     world.vote()
     world.submit()
     world.settle()
-    world.lose_the_opening()
+    world.kill_primary_before_opening_commits()
     began, ended = world.now, list(world.deleted_running)
     world.step()
     world.step()

@@ -39,15 +39,15 @@ def test_stable_network_does_not_change_its_status() -> None:
 
 def test_phase_and_message_change_only_after_the_quorum_loss_window() -> None:
     world = World().running()
-    said = world.status.message, world.status.next_step, world.phase()
+    reported = world.status.message, world.status.next_step, world.phase()
     world.silence(*world.living())
     world.step()
     assert world.status.quorum.unseen_since is not None
-    assert (world.status.message, world.status.next_step, world.phase()) == said
+    assert (world.status.message, world.status.next_step, world.phase()) == reported
     world.now += world.spec.recovery.quorum_loss_window
     world.step()
     assert world.phase() is Phase.DEGRADED
-    assert world.status.message != said[0]
+    assert world.status.message != reported[0]
 
 
 def test_minority_failure_stops_no_node_and_requires_a_membership_proposal() -> None:
@@ -115,7 +115,7 @@ def test_no_membership_change_is_requested_while_no_quorum_is_observed(nodes: in
     world.silence(*world.living())
     world.step()
     assert (world.phase(), world.status.next_step, world.status.required_action) == (Phase.RUNNING, "", None)
-    world.speak(*world.living())
+    world.unsilence(*world.living())
     world.step()
     assert action in world.status.next_step
 
@@ -156,7 +156,7 @@ def test_unresponsive_nodes_cause_a_suspected_loss_but_no_recovery() -> None:
     assert world.verdict() is Verdict.SUSPECTED
     assert world.status.attempt is None
     assert not world.deleted_running
-    world.speak(*world.living())
+    world.unsilence(*world.living())
     world.settle()
     assert world.phase() is Phase.RUNNING
     assert world.status.recoveries == 0
@@ -215,7 +215,7 @@ def test_recovery_waits_for_an_unresponsive_survivor_if_data_may_be_missing() ->
     world = World(recovery={"quorumLossWindow": "1h"}).running()
     world.write(5)
     silent, *others = world.living()
-    world.boot_again()
+    world.change_boot_ids()
     world.silence(silent)
     world.kill(*others)
     world.settle()
@@ -241,7 +241,7 @@ def test_recovery_from_one_of_three_volumes_requires_approval() -> None:
 def test_recovery_after_all_hosts_reboot_requires_approval() -> None:
     world = World().running()
     world.write(5)
-    world.boot_again()
+    world.change_boot_ids()
     world.kill(*world.living())
     world.settle()
     assert world.status.reason == "ApprovalRequired"
@@ -250,7 +250,7 @@ def test_recovery_after_all_hosts_reboot_requires_approval() -> None:
 def test_recovery_after_all_hosts_reboot_needs_no_approval_if_disks_are_trusted() -> None:
     world = World(recovery={"trustMachineDisks": True}).running()
     world.write(5)
-    world.boot_again()
+    world.change_boot_ids()
     world.kill(*world.living())
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS

@@ -18,12 +18,12 @@ from unit.domain.given import (
     candidate,
     claim,
     context,
-    end,
     ended_container,
     machine,
     pod,
     record,
     status,
+    terminated,
 )
 
 STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePullBackOff")}
@@ -31,7 +31,7 @@ STUCK = {"ccf": ContainerView(), "stage": ContainerView(waiting_reason="ImagePul
 
 def delete_network(*pods: PodView, **observed: Any) -> Draft:
     ctx = context(
-        status(record("a"), record("b", ended=end())), pods={p.name: p for p in pods}, deleting=True, **observed
+        status(record("a"), record("b", ended=terminated())), pods={p.name: p for p in pods}, deleting=True, **observed
     )
     terminate_network(ctx, find_deletion(ctx))
     return ctx

@@ -65,7 +65,7 @@ def orphaned() -> tuple[World, str]:
 def test_an_orphaned_pvc_with_a_newer_annotation_is_not_scanned_and_prevents_adoption(wording) -> None:
     world, volume = orphaned()
     newer = make_annotation_newer(world, volume)
-    world.create_again()
+    world.recreate()
     assert not [effect for effect in world.step().effects if isinstance(effect, fx.ScanVolume)]
     world.settle()
     assert (reported(world.status), world.status.required_action.kind) == ([volume], "RemoveObstacle")
@@ -81,7 +81,7 @@ def test_an_orphaned_pvc_with_a_newer_annotation_is_not_scanned_and_prevents_ado
 def test_an_orphaned_volume_with_a_newer_layout_prevents_adoption() -> None:
     world, volume = orphaned()
     world.claims[volume].annotations.clear()
-    world.create_again()
+    world.recreate()
     world.step()
     observation = world.observe()
     [scanner] = observation.pods.values()

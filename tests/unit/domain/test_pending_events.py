@@ -17,9 +17,9 @@ def events(*reasons: str) -> list[PendingEvent]:
 
 
 def test_events_of_one_reconcile_are_ordered_and_distinct() -> None:
-    told = events("QuorumLost", "QuorumLost", "RecoveryStarted")
-    assert sorted(event.at for event in told) == [event.at for event in told]
-    assert len({publication(event) for event in told}) == 3
+    reported = events("QuorumLost", "QuorumLost", "RecoveryStarted")
+    assert sorted(event.at for event in reported) == [event.at for event in reported]
+    assert len({publication(event) for event in reported}) == 3
 
 
 def test_event_keeps_its_identity_after_serialization() -> None:
@@ -34,9 +34,9 @@ def test_only_unpublished_events_stay_pending() -> None:
 
 
 def test_unpublished_events_expire() -> None:
-    told = events("QuorumLost")
-    assert still_pending(told, frozenset(), NOW + FORGOTTEN_AFTER - timedelta(seconds=1)) == told
-    assert still_pending(told, frozenset(), NOW + FORGOTTEN_AFTER + timedelta(seconds=1)) == []
+    reported = events("QuorumLost")
+    assert still_pending(reported, frozenset(), NOW + FORGOTTEN_AFTER - timedelta(seconds=1)) == reported
+    assert still_pending(reported, frozenset(), NOW + FORGOTTEN_AFTER + timedelta(seconds=1)) == []
 
 
 def test_oldest_events_are_dropped_above_the_limit() -> None:

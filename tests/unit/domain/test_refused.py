@@ -39,7 +39,7 @@ def refused(effect: Effect, about: str = "Pod r-a", since: float = 0, **fields: 
 
 def reconcile(of: Attempt, *refusals: RefusedEffect, after: float, pods: dict[str, Any] | None = None) -> Plan:
     """Reconcile an attempt in which the nodes a, b and c have terminated. `pods` are the candidates' pods."""
-    ended = [given.record(name, ended=given.end(), stop="Fenced", released=True) for name in "abc"]
+    ended = [given.record(name, ended=given.terminated(), stop="Fenced", released=True) for name in "abc"]
     nodes = [
         given.record(
             c.node, volume=c.volume, generation=1, command=Command.RECOVER, attempt=1, pod_uid=None, node_id=None
@@ -95,7 +95,7 @@ def test_rejected_candidate_is_skipped_after_a_delay_if_the_others_suffice() -> 
         timeline=Timeline(proven_at=given.START),
     )
     for since, expected in ((95, None), (80, CandidateResult.UNREACHABLE)):
-        ended = [given.record(name, ended=given.end(), stop="Fenced", released=True) for name in "abc"]
+        ended = [given.record(name, ended=given.terminated(), stop="Fenced", released=True) for name in "abc"]
         nodes = [
             given.record(f"r-{n}", volume=f"v-{n}", generation=1, command=Command.RECOVER, attempt=1) for n in "bc"
         ]
@@ -124,7 +124,7 @@ def test_recovery_waits_for_a_rejected_candidate_if_the_others_do_not_suffice() 
 
 def test_fencing_does_not_time_out_while_the_pod_deletion_is_rejected() -> None:
     running = given.record("a", stop="Fenced", attempt=None)
-    others = [given.record(name, ended=given.end(), stop="Fenced") for name in "bc"]
+    others = [given.record(name, ended=given.terminated(), stop="Fenced") for name in "bc"]
     unfenced = given.candidate("a", node=None, generation=None, stage="Fencing")
     status = given.status(
         running,

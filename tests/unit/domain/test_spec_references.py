@@ -113,11 +113,11 @@ def test_invalid_certificate_or_key_is_reported_without_an_exception(wording) ->
 
 
 def test_private_key_is_rejected_and_not_included_in_the_message(wording) -> None:
-    said = problems(spec(), people={**MEMBERS, "key.pem": PRIVATE})
+    reported = problems(spec(), people={**MEMBERS, "key.pem": PRIVATE})
 
-    assert "alice" in said
-    assert said == wording
-    assert PRIVATE.splitlines()[1] not in said
+    assert "alice" in reported
+    assert reported == wording
+    assert PRIVATE.splitlines()[1] not in reported
 
 
 @pytest.mark.parametrize(

@@ -8,17 +8,17 @@ import pytest
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain.quorum.verdict import judge_service_loss
-from unit.domain.given import answers, config, configuration, context, end, pending, record, status, view
+from unit.domain.given import answers, config, configuration, context, pending, record, status, terminated, view
 
 UNKNOWN = "Hibernating"
 
 
 @pytest.mark.parametrize(("membership", "proven"), [("Active", False), (UNKNOWN, False), ("Retired", True)])
 def test_survivor_with_a_newer_configuration_disproves_quorum_loss_unless_retired(membership, proven):
-    said = answers("c", configs=[config("c", "d", "e", seqno=30)])
-    said = replace(said, consensus=replace(said.consensus, membership=membership))
-    nodes = record("a", ended=end()), record("b", ended=end()), record("c")
-    known = context(status(*nodes, configuration=configuration("a", "b", "c")), answers={"c": said})
+    responses = answers("c", configs=[config("c", "d", "e", seqno=30)])
+    responses = replace(responses, consensus=replace(responses.consensus, membership=membership))
+    nodes = record("a", ended=terminated()), record("b", ended=terminated()), record("c")
+    known = context(status(*nodes, configuration=configuration("a", "b", "c")), answers={"c": responses})
     assert judge_service_loss(known, view(known)).proven is proven
 
 

@@ -41,7 +41,7 @@ def responses_of(record: NodeRecord, attempt: Attempt, service: ServiceState) ->
         primary = attempt.network.nodes[0]
     assert record.node_id is not None
     assert key is not None
-    said = answers(
+    responses = answers(
         record.name,
         key=key,
         status=service,
@@ -52,13 +52,13 @@ def responses_of(record: NodeRecord, attempt: Attempt, service: ServiceState) ->
         created="4.7",
         previous=attempt.base_service,
     )
-    assert said.state is not None
+    assert responses.state is not None
     configuration = ConsensusConfig(8, 8, frozenset(filter(None, members)))
     leadership = "Leader" if primary == record.node_id else "Follower"
     return replace(
-        said,
+        responses,
         node_id=record.node_id,
-        state=replace(said.state, node_id=record.node_id),
+        state=replace(responses.state, node_id=record.node_id),
         consensus=ConsensusDetails((configuration,), {}, "Active", leadership, primary, 4),
     )
 
@@ -109,10 +109,10 @@ def test_network_with_an_unresponsive_node_stays_degraded_after_the_upgrade() ->
     """Version 0.1.0 stored the quorum evidence only as text."""
     nodes = [given.record(name, joined_at=given.START, serving=True) for name in "abc"]
     status = given.status(*nodes, configuration=given.configuration("a", "b", "c"))
-    heard = given.quorum("a", "b", members=("a", "b", "c"))
+    responses = given.quorum("a", "b", members=("a", "b", "c"))
     for seconds in range(0, 120, 5):
-        status = decide(given.observation(status, after=seconds, answers=heard)).status
+        status = decide(given.observation(status, after=seconds, answers=responses)).status
     assert status.phase is Phase.DEGRADED
     for evidence in status.quorum.evidence:
         evidence.state = evidence.primary = None
-    assert decide(given.observation(status, after=120, answers=heard)).status.phase is Phase.DEGRADED
+    assert decide(given.observation(status, after=120, answers=responses)).status.phase is Phase.DEGRADED

@@ -16,7 +16,7 @@ from ccf_operator.domain.decide import Plan
 from ccf_operator.domain.observation import DecisionView, Observation
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
-from unit.simulation.ccf_model import Ccf, Entry, Process, digest, end_of, service_of, status_of
+from unit.simulation.ccf_model import Ccf, Entry, Process, digest, last_tx_id, service_of, status_of
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import FIRST_UID, Claim, Machine, Pod, Scanner
 
@@ -73,11 +73,11 @@ class Service:
     @property
     def _newest(self) -> Process:
         mine = [p for p in self.ccf.processes.values() if service_of(p.log) == self.key]
-        return max(mine, key=lambda p: (p.commit, end_of(p.log)))
+        return max(mine, key=lambda p: (p.commit, last_tx_id(p.log)))
 
     @property
     def commit(self) -> TxID:
-        return end_of(self._newest.log[: self._newest.commit])
+        return last_tx_id(self._newest.log[: self._newest.commit])
 
     @property
     def members(self) -> frozenset[str]:
@@ -253,11 +253,11 @@ class World:
         for name in pods:
             self.history.process(name).mute = True
 
-    def speak(self, *pods: str) -> None:
+    def unsilence(self, *pods: str) -> None:
         for name in pods:
             self.history.process(name).mute = False
 
-    def boot_again(self) -> None:
+    def change_boot_ids(self) -> None:
         """Change the boot ID of every Kubernetes node, as if all had rebooted since the last reconcile."""
         for machine in self.machines.values():
             machine.boot += 1
@@ -275,7 +275,7 @@ class World:
             self.step()
         raise AssertionError("the deletion hangs")
 
-    def create_again(self) -> None:
+    def recreate(self) -> None:
         """Apply the same manifest again, which creates a CCFNetwork with a new UID and no status."""
         self.history.cluster.network_uid = "f" + self.history.cluster.network_uid[1:]
         self.history.deleting = self.history.gone = False
@@ -327,7 +327,7 @@ class World:
         self._end_of_reading()
         self.history.pass_time(0)
 
-    def lose_the_opening(self) -> None:
+    def kill_primary_before_opening_commits(self) -> None:
         """The primary has decrypted and dies before the opening is committed (CCF facts §8.8)."""
         leader = self._end_of_reading()
         self.kill(leader.pod)

@@ -8,7 +8,7 @@ from ccf_operator.model import labels, names
 from ccf_operator.render.helper_pods import backfill_pod, history_sender_pod
 from ccf_operator.render.node_objects import config_map, node_objects
 from ccf_operator.render.node_spec import order
-from unit.domain.given import end
+from unit.domain.given import terminated
 from unit.render import orders
 
 
@@ -94,7 +94,7 @@ def test_joiner_gets_snapshot_sources_without_a_change_to_its_pod() -> None:
         record("earlier", pod_ip="fd00::2", joined_at=orders.NOW),
         record("winner", command=Command.RECOVER, pod_ip="10.0.0.3", join_port=8083),
         record("pending", pod_ip="10.0.0.4", join_port=8083),
-        record("ended", command=Command.START, pod_ip="10.0.0.5", ended=end()),
+        record("ended", command=Command.START, pod_ip="10.0.0.5", ended=terminated()),
         record("unplaced", command=Command.RECOVER),
     ]
     files, pod = node_objects(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))

@@ -185,15 +185,15 @@ class Agent:
         service = self.route if self.route.alive else None
         summary = service.summary() if service else None
         plan = plan_reads(self.state, summary)
-        heard = [one for one in world.services if one.alive and (one is service or not one.hidden)]
+        observed = [one for one in world.services if one.alive and (one is service or not one.hidden)]
         asked = {identity.key for identity in plan.probe}
-        self.last_heard |= {one: world.clock for one in heard if one is service or one.identity.key in asked}
+        self.last_heard |= {one: world.clock for one in observed if one is service or one.identity.key in asked}
         return Observation(
             at=world.clock,
             summary=summary,
             view=service.read_view(plan.ask) if plan.view else None,
             witnessed=service.witness() if plan.witness else None,
-            answering={key: ("https://address",) * (world.by_key[key] in heard) for key in asked},
+            answering={key: ("https://address",) * (world.by_key[key] in observed) for key in asked},
             problem=None if service else Problem.UNREACHABLE,
         )
 

@@ -51,7 +51,7 @@ class Entry:
 Log = list[Entry]
 
 
-def end_of(log: Log) -> TxID:
+def last_tx_id(log: Log) -> TxID:
     return TxID(log[-1].view, len(log)) if log else TxID(0, 0)
 
 
@@ -288,7 +288,7 @@ class Ccf:
             process.unwritten = 0
             if process.leads and process.runs and not self._has_quorum(process):
                 process.become_follower()
-        for process in sorted(self.processes.values(), key=lambda p: (end_of(p.log), p.pod), reverse=True):
+        for process in sorted(self.processes.values(), key=lambda p: (last_tx_id(p.log), p.pod), reverse=True):
             if process.runs and process.log:
                 self._maybe_elect(process)
         for process in list(self.processes.values()):
@@ -310,7 +310,7 @@ class Ccf:
             return
         if not any(process.node_id in nodes for _, nodes in process.active()):
             return  # A retiring node can still become primary (CCF facts §7.2).
-        votes = {p.node_id for p in group if end_of(signed_part(p.log)) <= end_of(signed_part(process.log))}
+        votes = {p.node_id for p in group if last_tx_id(signed_part(p.log)) <= last_tx_id(signed_part(process.log))}
         process.primary = None
         if not process.leads:
             process.become_follower()
@@ -362,7 +362,7 @@ class Ccf:
         if status_of(leader.log) in (OPENING, RECOVERING) and joiner.node_id not in leader.nodes():
             self.change_nodes(leader, leader.nodes() | {joiner.node_id})
         if joiner.node_id in leader.nodes():
-            joiner.joined = _part_of(leader)
+            joiner.joined = _node_state(leader)
 
     # Member and client actions
 
@@ -429,12 +429,12 @@ class Ccf:
         key, status, made = service_of(log), status_of(log), created_at(log)
         assert key is not None
         assert status is not None
-        where = "ReadingPrivateLedger" if process.reading else _part_of(process)
+        where = "ReadingPrivateLedger" if process.reading else _node_state(process)
         committed = log[: process.commit]
         previous = previous_service(log)
         removed = process.node_id not in process.nodes()
         primary = None if removed and not process.leads else process.primary
-        told = NodeAnswers(
+        reported = NodeAnswers(
             reached=True,
             node_id=process.node_id,
             state=NodeState(process.node_id, where, len(signed_part(log)), process.startup_seqno, False),
@@ -449,14 +449,14 @@ class Ccf:
                 primary_id=primary,
                 view=process.view,
             ),
-            commit=end_of(committed) if committed else None,
+            commit=last_tx_id(committed) if committed else None,
             ready_app=service_of(committed) == key and status_of(committed) == OPEN,
             ready_gov=True,
             removable=self._removable(process),
             previous_identity=f"PEM {previous}" if previous else None,
             previous_identity_key=previous,
         )
-        return _lying(told, process.lie) if status == RECOVERING and len(process.nodes()) == 1 else told
+        return _falsified(reported, process.lie) if status == RECOVERING and len(process.nodes()) == 1 else reported
 
     def _before_service(self, process: Process) -> NodeAnswers:
         """Return the response of a joiner that is not trusted yet, or of a candidate that is still replaying."""
@@ -501,14 +501,14 @@ class Ccf:
         return frozenset(self.rows_gone) if process.node_id in process.nodes() else frozenset()
 
 
-def _part_of(process: Process) -> str:
+def _node_state(process: Process) -> str:
     """Return the state that a node in a service reports. Nodes that join through it inherit this state."""
     if process.joined is not None and not process.decrypted:
         return process.joined
     return "PartOfPublicNetwork" if recoveries_in(process.log) > 0 and not process.decrypted else "PartOfNetwork"
 
 
-def _lying(told: NodeAnswers, how: int) -> NodeAnswers:
+def _falsified(told: NodeAnswers, how: int) -> NodeAnswers:
     """Falsify a candidate's response: its recovery count (1), previous service (2) or ledger length (3)."""
     network = told.network
     assert network is not None

@@ -56,11 +56,11 @@ def _machine(history: History, pick: int) -> Machine:
     return machines[pick % len(machines)]
 
 
-def _pass(history: History, pick: int, how: int) -> None:
+def _reconcile(history: History, pick: int, how: int) -> None:
     history.reconcile(stop_after=how if pick == 1 else None, lost_update=pick == 2)
 
 
-def _passes(history: History, pick: int, how: int) -> None:
+def _reconcile_repeatedly(history: History, pick: int, how: int) -> None:
     for _ in range(how + 1):
         history.reconcile()
 
@@ -92,7 +92,7 @@ def _slow(_: History, pod: Pod, how: int) -> None:
         pod.process.slow = how % 2 == 0
 
 
-def _rot(_: History, pod: Pod, how: int) -> None:
+def _corrupt_private_ledger(_: History, pod: Pod, how: int) -> None:
     if pod.process is not None:
         pod.process.rotten = True
 
@@ -105,7 +105,7 @@ def _lie(history: History, pod: Pod, how: int) -> None:
         pod.process.lie = 1 + how % 3
 
 
-def _torn_pass(history: History, pick: int, how: int) -> None:
+def _event_during_observation(history: History, pick: int, how: int) -> None:
     """Apply an event during an observation, so that the cluster state is older than the nodes' responses."""
     meanwhile: tuple[Callable[[], None], ...] = (
         lambda: _on_pod(lambda history, pod, how: history.kill(pod.name))(history, pick, how),
@@ -149,11 +149,11 @@ def _power_cut(history: History, pick: int, how: int) -> None:
         history.cluster.power_off(machine.name, unsynced=how)
 
 
-def _cut(history: History, pick: int, how: int) -> None:
+def _disconnect_kubelet(history: History, pick: int, how: int) -> None:
     _machine(history, pick).cut = how % 2 == 0
 
 
-def _operator(history: History, _pick: int, how: int) -> None:
+def _disconnect_operator(history: History, _pick: int, how: int) -> None:
     """Disconnect the operator from all nodes, or reconnect it."""
     if how % 2 == 0:
         history.cut_operator_off()
@@ -161,7 +161,7 @@ def _operator(history: History, _pick: int, how: int) -> None:
         history.cut_off_since = None
 
 
-def _believed_gone(history: History, pick: int, how: int) -> None:
+def _declare_hosts_lost(history: History, pick: int, how: int) -> None:
     """Declare hosts lost while they are still running.
 
     A switch or firewall separates the hosts from the API server and the operator. Their CCF nodes still reach each
@@ -170,11 +170,11 @@ def _believed_gone(history: History, pick: int, how: int) -> None:
     """
     for number, machine in enumerate(history.cluster.machines.values()):
         if machine.on and (pick >> number) & 1:
-            history.cluster.lose_sight(machine.name)
-            history.cluster.give_up(machine.name, deleted=how % 2 == 1, lingers=how % 4 > 1)
+            history.cluster.disconnect_host(machine.name)
+            history.cluster.declare_host_lost(machine.name, deleted=how % 2 == 1, lingers=how % 4 > 1)
 
 
-def _came_back(history: History, pick: int, how: int) -> None:
+def _reconnect_hosts(history: History, pick: int, how: int) -> None:
     """Reconnect some hosts, or all if `pick` is 0.
 
     `how` selects whether their taints and Node deletions are undone, and whether their kubelets reconnect too.
@@ -182,9 +182,9 @@ def _came_back(history: History, pick: int, how: int) -> None:
     for number, machine in enumerate(history.cluster.machines.values()):
         if not machine.on or not (machine.given_up or machine.cut) or (pick and not (pick >> number) & 1):
             continue
-        history.cluster.hear_again(machine.name)
+        history.cluster.reconnect_nodes(machine.name)
         if how % 4 > 0:
-            history.cluster.take_back(machine.name)
+            history.cluster.readmit_host(machine.name)
         machine.cut = machine.cut and how % 4 < 2
 
 
@@ -225,7 +225,7 @@ def _lose_status(history: History, pick: int, how: int) -> None:
 
 
 def _old_status(history: History, pick: int, how: int) -> None:
-    history.put_back((1, 3, 8, 20, 60, 10**6)[pick % 6])
+    history.restore_older_status((1, 3, 8, 20, 60, 10**6)[pick % 6])
 
 
 def _edited_status(history: History, pick: int, how: int) -> None:
@@ -294,7 +294,7 @@ def _stuck(history: History, pick: int, how: int) -> None:
         history.free_stuck()
 
 
-PARTS = (
+STATUS_FIELDS = (
     "service",
     "configuration",
     "high_water_mark",
@@ -313,28 +313,28 @@ PARTS = (
 """The status fields that decisions depend on."""
 
 
-def _old_part(history: History, pick: int, how: int) -> None:
+def _restore_status_field(history: History, pick: int, how: int) -> None:
     """Restore one field from an older status, and keep the others."""
     if history.statuses:
         older = history.statuses[max(0, len(history.statuses) - 1 - (1, 3, 8, 14, 20, 40, 60, 10**6)[how])]
-        part = PARTS[pick % len(PARTS)]
+        part = STATUS_FIELDS[pick % len(STATUS_FIELDS)]
         history.edit_status(**{part: getattr(older, part)})
 
 
-TAKEN_AWAY: dict[str, Callable[[History, int, int], None]] = {"delete claim": _delete_claim}
+IN_USE_DELETIONS: dict[str, Callable[[History, int, int], None]] = {"delete claim": _delete_claim}
 """Events that delete a resource that is in use."""
 
-PUT_BACK: dict[str, Callable[[History, int, int], None]] = {
+STATUS_EDITS: dict[str, Callable[[History, int, int], None]] = {
     "old status": _old_status,
     "edited status": _edited_status,
-    "old part": _old_part,
+    "old part": _restore_status_field,
 }
 """Events that restore an older status or edit the status."""
 
-HAPPENS: dict[str, Callable[[History, int, int], None]] = {
-    "pass": _pass,
-    "torn pass": _torn_pass,
-    "passes": _passes,
+EVENT_HANDLERS: dict[str, Callable[[History, int, int], None]] = {
+    "pass": _reconcile,
+    "torn pass": _event_during_observation,
+    "passes": _reconcile_repeatedly,
     "write": _write,
     "kill": _on_pod(lambda history, pod, how: history.kill(pod.name)),
     "delete": _on_pod(lambda history, pod, how: history.delete_by_hand(pod.name)),
@@ -343,18 +343,18 @@ HAPPENS: dict[str, Callable[[History, int, int], None]] = {
     "impostor": _on_pod(_impostor),
     "slow": _on_pod(_slow),
     "stuck": _stuck,
-    "rot": _on_pod(_rot),
+    "rot": _on_pod(_corrupt_private_ledger),
     "lie": _on_pod(_lie),
     "partition": _partition,
     "fill": _fill,
     "lag": _lag,
     "power": _power,
     "power cut": _power_cut,
-    "cut": _cut,
-    "operator cut off": _operator,
-    "believed gone": _believed_gone,
-    "came back": _came_back,
-    "late": lambda history, pick, how: history.do_late(),
+    "cut": _disconnect_kubelet,
+    "operator cut off": _disconnect_operator,
+    "believed gone": _declare_hosts_lost,
+    "came back": _reconnect_hosts,
+    "late": lambda history, pick, how: history.apply_delayed_effects(),
     "time": lambda history, pick, how: history.pass_time((1, 35, 130, 700)[how % 4]),
     "accept": lambda history, pick, how: history.accept(),
     "shares": _shares,
@@ -362,31 +362,31 @@ HAPPENS: dict[str, Callable[[History, int, int], None]] = {
     "late vote": late_vote,
     "nodes": _nodes,
     "lose status": _lose_status,
-    **PUT_BACK,
+    **STATUS_EDITS,
     "refuse": _refuse,
     "lose claim": _lose_claim,
     "damage": _damage,
     "start": lambda history, pick, how: history.start_recovery(),
     "decide": _decide,
     "decide late": _decide_late,
-    **TAKEN_AWAY,
+    **IN_USE_DELETIONS,
     **PLATFORM,
 }
 
-PEOPLE = frozenset({"decide", "decide late", "start"})
-MISLED = frozenset({"lose status", *PUT_BACK})
+ADMINISTRATOR_EVENTS = frozenset({"decide", "decide late", "start"})
+STATUS_FAULTS = frozenset({"lose status", *STATUS_EDITS})
 """Events that can erase proof of termination, so that an administrator may have to start the recovery."""
-LOSSY = frozenset({"power cut", "lose claim", "damage", "lie", "take finalizer", *TAKEN_AWAY}) | MISLED
+LOSSY = frozenset({"power cut", "lose claim", "damage", "lie", "take finalizer", *IN_USE_DELETIONS}) | STATUS_FAULTS
 """Events that can lose data, so that a recovery may need approval."""
 
-UNDECIDED = tuple(kind for kind in HAPPENS if kind not in PEOPLE)
-HARMLESS = tuple(kind for kind in UNDECIDED if kind not in LOSSY)
-_OFTEN = ("pass", "passes", "passes", "write", "kill", "delete", "accept", "shares")
+WITHOUT_DECISIONS = tuple(kind for kind in EVENT_HANDLERS if kind not in ADMINISTRATOR_EVENTS)
+HARMLESS = tuple(kind for kind in WITHOUT_DECISIONS if kind not in LOSSY)
+_FREQUENT = ("pass", "passes", "passes", "write", "kill", "delete", "accept", "shares")
 
 
 def events(*kinds: str, least: int = 12, most: int = 60) -> st.SearchStrategy[list[Event]]:
     """Return a strategy for event sequences that favours reconciles, writes, terminations and member actions."""
-    drawn = st.sampled_from([*kinds, *(kind for kind in _OFTEN if kind in kinds)])
+    drawn = st.sampled_from([*kinds, *(kind for kind in _FREQUENT if kind in kinds)])
     return st.lists(st.builds(Event, drawn, st.integers(0, 31), st.integers(0, 7)), min_size=least, max_size=most)
 
 
@@ -395,8 +395,8 @@ def event_sequence(*steps: str | tuple[str, int, int]) -> list[Event]:
     return [Event(step, 0, 0) if isinstance(step, str) else Event(*step) for step in steps]
 
 
-def happen(history: History, sequence: list[Event]) -> None:
+def apply_events(history: History, sequence: list[Event]) -> None:
     """Apply the events in order, and check the invariants after each."""
     for event in sequence:
-        (HAPPENS.get(event.kind) or POWER[event.kind])(history, event.pick, event.how)
+        (EVENT_HANDLERS.get(event.kind) or POWER[event.kind])(history, event.pick, event.how)
         history.check()

@@ -133,14 +133,14 @@ class FaultyEndpoints(History):
 
     def observe(self, between=lambda: None):
         observation = replace(super().observe(between), request_failures=dict(self.refusals.request_failures))
-        said, target = observation.governance, governance_target(observation)
-        if said is None or (fault := self.faults_of(target.name).get(GOVERNANCE)) is None:
+        reported, target = observation.governance, governance_target(observation)
+        if reported is None or (fault := self.faults_of(target.name).get(GOVERNANCE)) is None:
             return observation
         if fault == UNKNOWN_VALUE:
             unknown = first_unknown(GOVERNANCE, "status", ServiceState, [NEW])
-            return replace(observation, governance=replace(said, service_status=NEW, unusable=tuple(unknown)))
+            return replace(observation, governance=replace(reported, service_status=NEW, unusable=tuple(unknown)))
         answer = UnusableAnswer.error(f"GET {GOVERNANCE}", *fault)
-        partial = GovernanceState(said.members, None, said.proposals, str(answer), unusable=(answer,))
+        partial = GovernanceState(reported.members, None, reported.proposals, str(answer), unusable=(answer,))
         return replace(observation, governance=partial)
 
     def _try(self, effect, observation):
@@ -170,7 +170,7 @@ class FaultyEndpoints(History):
 
     def check_no_silent_stall(self):
         """The network is whole, or the status names a faulty endpoint of a node."""
-        if self.is_whole():
+        if self.is_healthy():
             return
         for node, endpoint, _ in self.reported():
             if any(endpoint.removeprefix("GET ").startswith(faulty) for faulty in self.faults_of(node)):
@@ -195,7 +195,7 @@ def _opened(nodes, governed):
     history.settle()
     for _ in range(3):
         history.write()
-    assert history.is_whole(), history.status.message
+    assert history.is_healthy(), history.status.message
     return history
 
 

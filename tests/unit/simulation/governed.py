@@ -65,7 +65,7 @@ class GovernedHistory(History):
         observation = replace(super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER))
         whom = governance_target(observation)
         pod = self.cluster.pods.get(whom.name) if whom is not None else None
-        if pod is None or not self.hears(pod) or pod.process is None:
+        if pod is None or not self.responds_to_operator(pod) or pod.process is None:
             return observation
         return replace(observation, governance=self.consortium.said(pod.process))
 
@@ -75,27 +75,27 @@ class GovernedHistory(History):
         assert leader is not None
         return leader.nodes()
 
-    def do_late(self) -> None:
+    def apply_delayed_effects(self) -> None:
         self.late_now = True
-        super().do_late()
+        super().apply_delayed_effects()
         self.late_now = False
 
     def carry_out(self, effect: fx.Effect, status: NetworkStatus) -> None:
         match effect:
             case fx.AcknowledgeState(through):
-                self.consortium.acknowledged |= self._led(through) is not None
+                self.consortium.acknowledged |= self._forwarding_target(through) is not None
             case fx.Propose(through, actions=actions):
-                if (leader := self._led(through)) is not None:
+                if (leader := self._forwarding_target(through)) is not None:
                     self._propose(leader, actions)
             case fx.Withdraw(proposal_id=gone):
                 self.consortium.open = [one for one in self.consortium.open if one[1].proposal_id != gone]
             case _:
                 super().carry_out(effect, status)
 
-    def _led(self, through: str) -> Process | None:
+    def _forwarding_target(self, through: str) -> Process | None:
         """Return the primary to which a node forwards its requests."""
         pod = self.cluster.pods.get(through)
-        if pod is None or not self.hears(pod) or pod.process is None or not pod.process.log:
+        if pod is None or not self.responds_to_operator(pod) or pod.process is None or not pod.process.log:
             return None
         return self.ccf.leader(service_of(pod.process.log))
 
@@ -173,7 +173,7 @@ def _opened(nodes: int, alone: bool) -> GovernedHistory:
     history.settle()
     history.open()
     history.settle()
-    assert history.is_whole(), (history.status.phase, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.message)
     assert history.consortium.acknowledged
     return history
 

@@ -53,7 +53,7 @@ from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
 from unit.simulation.status_invariants import assert_refusals_are_reported, assert_status_is_actionable
 
-NOTHING_HEARD = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
+NO_RESPONSE = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 HOST_DATA = digest("policy")
 INPUTS = SpecReferences(
     constitution=(("actions.js", "//"),),
@@ -103,9 +103,9 @@ class History:
         """Events that must be published, because the status of their plan was written."""
         self.published: set[fx.PublishEvent] = set()
         """Events that were published."""
-        self.dies_after: int | None = None
+        self.crashes_after: int | None = None
         """The operator crashes and restarts once, after this many more effects that change the cluster."""
-        self.leaves_late = False
+        self.delays_pending_effects = False
         """Whether a crashed operator's pending effects apply during the next reconcile. Otherwise they are lost."""
         self.asked = 0
         """The number of plans computed so far."""
@@ -126,7 +126,7 @@ class History:
         """The number of trusted nodes that the PodDisruptionBudget requires."""
         self.statuses: list[NetworkStatus] = []
         """Every status written since the status was last lost, oldest first."""
-        self.must = Invariants()
+        self.invariants = Invariants()
 
     # The operator
 
@@ -136,7 +136,7 @@ class History:
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         """Return an observation. `between` runs after the cluster is read and before the nodes are polled."""
         pods, claims, machines = self.cluster.pod_views(), self.cluster.claim_views(), self.cluster.machine_views()
-        running = [pod for pod in self.cluster.pods.values() if self._is_asked(pod)]
+        running = [pod for pod in self.cluster.pods.values() if self._is_polled(pod)]
         between()
         return Observation(
             now=self.now,
@@ -169,7 +169,7 @@ class History:
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
         )
 
-    def _is_asked(self, pod: Pod) -> bool:
+    def _is_polled(self, pod: Pod) -> bool:
         """Return whether the operator polls a pod. It polls a rejected pod only if it knows the node's ID."""
         record = self.status.node(pod.name)
         known = pod.rejected is not None and record is not None and record.node_id is not None
@@ -184,17 +184,17 @@ class History:
 
     def _answers(self, pod: Pod, process: Process) -> NodeAnswers:
         if self.cut_off_since is not None:
-            return NOTHING_HEARD
+            return NO_RESPONSE
         record = self.status.node(pod.name)
         known = record.node_id if record is not None else None
         if known is not None and (pod.impostor or known != process.node_id):
             found = "12345678" if pod.impostor else process.node_id[:8]
             return NodeAnswers(impostor=True, problem=f"expected node {known[:8]}, found node {found}")
-        answers = self._not_yet(process) or self.ccf.answers(process)
+        answers = self._slow_poll_result(process) or self.ccf.answers(process)
         is_read = answers.network is not None and (record is None or record.platform is None)
         return replace(answers, platform=pod.platform) if is_read else answers
 
-    def _not_yet(self, process: Process) -> NodeAnswers | None:
+    def _slow_poll_result(self, process: Process) -> NodeAnswers | None:
         """Return the result that `controller.observe.node_poller` gives for a slow node, or None if it responds."""
         name = process.pod
         asked = self.asked_at.setdefault(name, self.now)
@@ -210,12 +210,12 @@ class History:
             problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
         )
 
-    def hears(self, pod: Pod) -> bool:
+    def responds_to_operator(self, pod: Pod) -> bool:
         """Whether a pod's own node answers the operator."""
         process, there = pod.process, self.cluster.pods.get(pod.name) is pod
-        heard = process is not None and process.runs and not process.mute and not process.answers_after
-        heard = heard and not pod.impostor
-        return there and self._is_asked(pod) and heard and self._reachable(pod) and self.cut_off_since is None
+        observed = process is not None and process.runs and not process.mute and not process.answers_after
+        observed = observed and not pod.impostor
+        return there and self._is_polled(pod) and observed and self._reachable(pod) and self.cut_off_since is None
 
     def _reachable(self, pod: Pod) -> bool:
         return pod.machine is not None and self.cluster.machines[pod.machine].on
@@ -241,14 +241,14 @@ class History:
             if plan.status != self.status:
                 self.statuses.append(plan.status)
             self.status = _as_persisted(plan.status) if self.asked % 8 == 0 else plan.status
-            self.must.check_written(self)
+            self.invariants.check_written(self)
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
             left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
             is_refused = any(isinstance(one.effect, fx.SetGovernanceLabel) for one in self.refusals.standing)
             if not (left_behind or is_refused or self.deleting or self.status.outdated is not None):
                 member_endpoint.check_up_to_date(self)
-            if self.leaves_late:
-                self.do_late()
+            if self.delays_pending_effects:
+                self.apply_delayed_effects()
             self.late += left_behind
         self.pass_time(min(plan.wake_after, 2.0))
         return plan
@@ -256,11 +256,11 @@ class History:
     def _do(self, plan: Plan, observation: Observation, stop_after: int | None) -> list[fx.Effect]:
         """Apply a plan's effects until the operator crashes, and return the remaining effects."""
         self.refusals.keep(plan.effects)
-        if stop_after is None and self.dies_after is not None:
-            traces = [number for number, effect in enumerate(plan.effects) if self._leaves_trace(effect)]
-            stop_after = traces[self.dies_after] if self.dies_after < len(traces) else len(plan.effects)
-            left = self.dies_after - len(traces)
-            self.dies_after = left if left >= 0 else None
+        if stop_after is None and self.crashes_after is not None:
+            traces = [number for number, effect in enumerate(plan.effects) if self._changes_model(effect)]
+            stop_after = traces[self.crashes_after] if self.crashes_after < len(traces) else len(plan.effects)
+            left = self.crashes_after - len(traces)
+            self.crashes_after = left if left >= 0 else None
         for effect in plan.effects[:stop_after]:
             self._try(effect, observation)
         if stop_after is None:
@@ -268,7 +268,7 @@ class History:
         self.refusals = RefusedEffects(self._seconds)  # A restarted operator has no record of earlier refusals.
         return list(plan.effects[stop_after:])
 
-    def _leaves_trace(self, effect: fx.Effect) -> bool:
+    def _changes_model(self, effect: fx.Effect) -> bool:
         """Return whether an effect changes the model, so that crashes before and after it differ."""
         if isinstance(effect, fx.ApplyIdentity):
             return self.cluster.identity != _identity_of(self.status)
@@ -290,7 +290,7 @@ class History:
             self.carry_out(effect, self.status)
             self.refusals.done(effect)
 
-    def do_late(self) -> None:
+    def apply_delayed_effects(self) -> None:
         """Apply the pending effects of a crashed operator, where Kubernetes accepts them."""
         late, self.late = self.late, []
         for effect, status in late:
@@ -311,7 +311,7 @@ class History:
             case fx.ApplyIdentity(instead_of):
                 self._publish_identity(instead_of, status)
             case fx.AnnotateClaim(volume, uid, annotation):
-                self.must.nothing_older_is_written(self, volume, annotation, status)
+                self.invariants.volume_annotations_never_regress(self, volume, annotation, status)
                 self.cluster.annotate_claim(volume, uid, annotation)
             case fx.CreateVolumeSnapshot(name):
                 self.volume_snapshots.setdefault(
@@ -347,11 +347,11 @@ class History:
             case fx.UngatePod(name, uid):
                 self.cluster.ungate(name, uid)
             case fx.DeletePod(name, uid, _):
-                self.must.rule_2_nothing_needed_is_ended(self, name, uid, status)
-                self.must.record_end_by_operator(self, name, uid, status)
+                self.invariants.rule_2_needed_nodes_are_not_stopped(self, name, uid, status)
+                self.invariants.record_stop_by_operator(self, name, uid, status)
                 self.cluster.delete_pod(name, uid)
             case fx.ReleasePod(name, uid):
-                self.must.rule_2_nothing_is_released_that_runs(self, name, uid, status)
+                self.invariants.rule_2_running_pods_are_not_released(self, name, uid, status)
                 self.cluster.release_pod(name, uid)
             case fx.DeleteConfigMap(name):
                 self.cluster.config_maps.discard(name)
@@ -381,11 +381,11 @@ class History:
                 pass
 
     def _publish_identity(self, instead_of: IdentityView | None, status: NetworkStatus) -> None:
-        told = self.cluster.identity
+        reported = self.cluster.identity
         wanted = _identity_of(status)
         # A late request has no effect: the apply has a resource version, and the executor rereads the status.
-        if status.service == self.status.service and (told in (None, instead_of, wanted) or status is self.status):
-            self.must.published_identity_is_never_older(told, wanted, status)
+        if status.service == self.status.service and (reported in (None, instead_of, wanted) or status is self.status):
+            self.invariants.published_identity_is_never_older(reported, wanted, status)
             self.cluster.identity = wanted
 
     def pass_time(self, seconds: float) -> None:
@@ -449,12 +449,12 @@ class History:
 
     def record_committed(self, leader: Process) -> None:
         """Record the entries that the clients of an open service see committed."""
-        if status_of(leader.log[: leader.commit]) != OPEN or self.must.is_forgone(leader):
+        if status_of(leader.log[: leader.commit]) != OPEN or self.invariants.is_abandoned_with_approval(leader):
             return
         for seqno, entry in enumerate(leader.log[: leader.commit], 1):
             known = self.committed.setdefault(seqno, entry)
             self.committed_at.setdefault(entry, self.now)
-            if known != entry and not self.must.may_have_two_services(self):
+            if known != entry and not self.invariants.may_have_two_services(self):
                 raise Violation(f"{known.what} was committed at {seqno}; now {entry.what} is")
 
     def open(self) -> None:
@@ -490,7 +490,11 @@ class History:
     def trust_and_remove(self) -> None:
         """The members apply the node changes that the status requests, in one proposal."""
         leader = self.leader()
-        if leader is None or status_of(leader.log) != OPEN or not self.asks(ActionKind.TRUST_OR_REMOVE_NODES):
+        if (
+            leader is None
+            or status_of(leader.log) != OPEN
+            or not self.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
+        ):
             return
         status = self.status.model_dump(
             mode="json", by_alias=True, include={"required_action", "nodes", "configuration"}
@@ -514,7 +518,7 @@ class History:
         spec = CCFRecoveryDecisionSpec(network="bank", token=token, action=action, volume=volume)
         self.decisions.append(DecisionView(f"decision-{number}", f"uid-decision-{number}", self.now, spec))
 
-    def asks(self, kind: ActionKind) -> bool:
+    def requires_action(self, kind: ActionKind) -> bool:
         """Whether the status requires an action of this kind."""
         return self.status.required_action is not None and self.status.required_action.kind is kind
 
@@ -547,7 +551,7 @@ class History:
             self.given_up.add(self.status.service.public_key)
             self.decide(Action.START, token=self.status.recovery_token)
 
-    def decide_as_told(self) -> None:
+    def make_requested_decision(self) -> None:
         """Make the decision that the status requests. Ignore the attempt and the pause of an outdated status."""
         attempt = self.status.attempt if self.status.outdated is None else None
         if attempt is not None and attempt.reason == Reason.TWO_SERVICES:
@@ -568,12 +572,12 @@ class History:
             self.decide(Action.IGNORE, token=found.token)
         elif self.status.recovery_token is not None and self.status.recovery_token in self.status.next_step:
             self.start_recovery()
-        elif self.asks(ActionKind.RECREATE_NETWORK):
+        elif self.requires_action(ActionKind.RECREATE_NETWORK):
             self.delete_and_apply()
 
     def _give_up_all(self) -> None:
         self.committed.clear()
-        self.must.start_over()
+        self.invariants.start_over()
 
     def delete_and_apply(self) -> None:
         """The network is deleted by mistake, and applied again."""
@@ -583,14 +587,14 @@ class History:
             if self.gone:
                 break
             if any(map(self.cluster.would_destroy_volume, self.cluster.scanners)):
-                self.keep_as_told()
+                self.retain_volumes_as_advised()
                 self.pass_time(1)
         else:
             raise Violation("a deleted network does not go")
         old, self.cluster.network_uid = self.cluster.network_uid, f"{len(self.tokens):05}{self.cluster.network_uid[5:]}"
         self.cluster.collect(old)
         self.status, self.deleting, self.gone = NetworkStatus(), False, False
-        self.must.forget_status()
+        self.invariants.forget_status()
         self.decided.clear()
 
     # Faults
@@ -602,12 +606,12 @@ class History:
         if not (self.cluster.pods or self.cluster.config_maps):
             self._record_last_claim()
 
-    def put_back(self, age: int) -> None:
+    def restore_older_status(self, age: int) -> None:
         """Restore the status from `age` writes ago."""
         if self.statuses and not self.deleting:
-            self.put_back_this(self.statuses[max(0, len(self.statuses) - 1 - age)])
+            self.restore_status(self.statuses[max(0, len(self.statuses) - 1 - age)])
 
-    def put_back_this(self, status: NetworkStatus) -> None:
+    def restore_status(self, status: NetworkStatus) -> None:
         """Restore the given status."""
         self.cluster.forgetful = True
         self._replace_status(status)
@@ -620,7 +624,7 @@ class History:
 
     def _replace_status(self, status: NetworkStatus) -> None:
         self.status = _as_persisted(status)
-        self.must.forget_status(self.status)
+        self.invariants.forget_status(self.status)
         self.decided.clear()
 
     def kill(self, name: str) -> None:
@@ -669,7 +673,7 @@ class History:
             self.cluster.begin_to_delete_claim(name, retained=retained)
             self.lost_claims.add((name, self.cluster.claims[name].uid))
 
-    def keep_as_told(self) -> None:
+    def retain_volumes_as_advised(self) -> None:
         """Run the commands in the status that retain PersistentVolumes and rebind them to their PVCs."""
         for text in re.findall(r"kubectl patch pv ([^-]\S*(?: [^-\s]\S*)*) (-p|--type json)", self.status.next_step):
             for volume in text[0].split():
@@ -688,7 +692,7 @@ class History:
         for machine in self.cluster.machines.values():
             machine.cut = machine.cordoned = False
             self.cluster.power_on(machine.name)
-            self.cluster.take_back(machine.name)
+            self.cluster.readmit_host(machine.name)
         self.cluster.sticks.clear()
         self.cluster.oom_container = None
         self.free_stuck()
@@ -716,7 +720,7 @@ class History:
             self.spec = self.spec.model_copy(update={"rollout": rollout})
             self.generation += 1
 
-    def resume_rollout_as_told(self) -> None:
+    def resume_rollout_as_advised(self) -> None:
         """Resume the rollout if the status advises it, as an administrator does after finding the cause."""
         if "kubectl ccf rollout resume" in self.status.next_step:
             self.roll_out(resumed_at=self.now.isoformat())
@@ -727,7 +731,7 @@ class History:
             if pod.stuck is not PodState.STAGED and not pod.never_started and pod.image in PULLED:
                 pod.stuck = None
 
-    def see_to_the_end(self, rounds: int = 24, *, decides: bool = False) -> None:
+    def run_to_completion(self, rounds: int = 24, *, decides: bool = False) -> None:
         """Repair all faults and follow the status until the network is healthy or waits for a decision.
 
         With `decides`, the administrator also makes the requested decisions.
@@ -740,17 +744,17 @@ class History:
             self.accept()
             self.submit_shares()
             self.trust_and_remove()
-            self.resume_rollout_as_told()
-            self.delete_as_told()
-            self.keep_as_told()
+            self.resume_rollout_as_advised()
+            self.delete_pods_as_advised()
+            self.retain_volumes_as_advised()
             self.confirm_terminations()
             if decides:
-                self.decide_as_told()
-            if self.is_whole():
+                self.make_requested_decision()
+            if self.is_healthy():
                 return
         self.settle()
 
-    def delete_as_told(self) -> None:
+    def delete_pods_as_advised(self) -> None:
         """Delete the pods that the status names, and remove finalizers as it advises from pods that have exited."""
         for name in " ".join(re.findall(r" delete pod (.+)", self.status.next_step)).split():
             if name in self.cluster.pods:
@@ -772,19 +776,19 @@ class History:
             machine = record.machine.name if record.machine is not None else ""
             is_awaited = record.ended is None and self._may_be_reported(record.name)
             if may_be_running(record) and record.pod_uid and not is_awaited and not runs:
-                self.cluster.give_up(machine, deleted=False, lingers=True)
+                self.cluster.declare_host_lost(machine, deleted=False, lingers=True)
                 self.reconcile()
-                self.cluster.take_back(machine)
+                self.cluster.readmit_host(machine)
 
     def _may_be_reported(self, name: str) -> bool:
         """Return whether a termination can still be reported: the pod exists, and its kubelet still tracks it."""
         pod = self.cluster.pods.get(name) or self.cluster.pods.get(names.staging_pod(name))
         return pod is not None and not (pod.rejected is not None and pod.deleting and pod.seen.terminated is None)
 
-    def is_whole(self) -> bool:
+    def is_healthy(self) -> bool:
         serving = sum(record.serving for record in self.status.nodes)
-        told = self.status.phase is Phase.RUNNING and serving == self.spec.nodes and not self.status.next_step
-        return told and self.leader() is not None and self.is_rolled_out()
+        reported = self.status.phase is Phase.RUNNING and serving == self.spec.nodes and not self.status.next_step
+        return reported and self.leader() is not None and self.is_rolled_out()
 
     def is_rolled_out(self) -> bool:
         """Return whether no node remains to be replaced."""
@@ -811,7 +815,7 @@ class History:
 
     def check(self) -> None:
         """Check the invariants that must hold at every moment."""
-        self.must.check(self)
+        self.invariants.check(self)
 
     def check_nothing_is_lost(self) -> None:
         """Check that the current service has every entry that clients saw committed."""
@@ -835,7 +839,7 @@ class History:
                 raise Violation(f"a network at rest is worked upon: {busy}")
         if self.decided - self.published:
             raise Violation(f"never published: {self.decided - self.published}")
-        if self.is_whole():
+        if self.is_healthy():
             self._check_nothing_is_left_over()
 
     def _check_nothing_is_left_over(self) -> None:

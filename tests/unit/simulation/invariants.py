@@ -30,8 +30,8 @@ from unit.simulation.ccf_model import (
     configurations,
     created_at,
     digest,
-    end_of,
     has_opened,
+    last_tx_id,
     majority_of,
     previous_service,
     read_lineage,
@@ -102,10 +102,10 @@ class Invariants:
 
     def check(self, history: History) -> None:
         """Check the invariants that must hold at every moment."""
-        self._record_what_was_opened(history)
-        self._record_what_was_committed(history)
+        self._record_opened_services(history)
+        self._record_commits(history)
         self._standing.record(history)
-        self.rule_4_ancestors_stay_as_they_are(history)
+        self.rule_4_ancestor_generations_are_unchanged(history)
         self.rule_8_the_winner_has_all_that_was_committed(history)
         self.rule_9_the_mark_was_committed_by_the_open_service(history)
         self.rule_10_one_service_is_offered_and_opened(history)
@@ -119,19 +119,19 @@ class Invariants:
         """Check the invariants that must hold after a status write, before its effects run."""
         self.blocked_names_its_cause_and_its_command(history)
         self._record_nodes_declared_lost(history)
-        self._record_what_was_opened(history)
-        self._record_what_was_committed(history)
+        self._record_opened_services(history)
+        self._record_commits(history)
         self.rule_1_attempts_follow_one_another(history)
-        self._record_what_was_given_up(history)
+        self._record_abandoned_service(history)
         self.rule_2_recorded_terminations_are_true(history)
         self.rule_5_all_candidates_start_at_once(history)
         self.rule_6_candidate_results_match_their_ledgers(history)
-        self.rule_7_the_greatest_is_chosen_view_first(history)
+        self.rule_7_winner_has_the_highest_txid(history)
         self.rule_10_two_open_services_are_reported(history)
         self.rule_11_joiners_count_when_they_have_caught_up_and_come_before_the_shares(history)
         self.rule_12_service_recorded_as_open_has_opened(history)
-        self.rules_13_15_a_living_network_is_waited_for(history)
-        self.rules_14_17_lineages_are_of_open_services_and_whole(history)
+        self.rules_13_15_viable_network_is_not_abandoned(history)
+        self.rules_14_17_lineages_are_complete_and_from_opened_services(history)
         self.rule_18_node_id_never_changes(history)
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
         self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
@@ -163,7 +163,7 @@ class Invariants:
                 raise Violation(f"{change.what}: those who stay are no quorum with all that was committed")
         self._caught_up |= {p.node_id for p in history.ccf.group(leader) if len(p.log) >= leader.commit}
 
-    def record_end_by_operator(self, history: History, name: str, uid: str, status: NetworkStatus) -> None:
+    def record_stop_by_operator(self, history: History, name: str, uid: str, status: NetworkStatus) -> None:
         """Record that the operator deleted a running pod based on `status`, even if the request was delayed.
 
         Other rules cover the deletions during an attempt.
@@ -206,8 +206,8 @@ class Invariants:
         if history.status.outdated is not None:
             return  # The operator neither changes an outdated status nor acts on it.
         taken = _declared_lost(history.status) & history.ccf.processes.keys()
-        if heard := taken - self._said_gone - _ended(history):
-            raise Violation(f"{heard} are taken for gone, and were heard since somebody said so, or nobody has")
+        if observed := taken - self._said_gone - _ended(history):
+            raise Violation(f"{observed} are taken for gone, and were heard since somebody said so, or nobody has")
         for record in history.status.nodes:
             if record.ended is None or record.ended.evidence not in _SEEN_BY_THE_KUBELET:
                 continue
@@ -217,7 +217,7 @@ class Invariants:
             if process is not None and process.alive and record.ended.reason != "NeverCreated":
                 raise Violation(f"{record.name} is said to have ended, and runs")
 
-    def rule_2_nothing_needed_is_ended(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
+    def rule_2_needed_nodes_are_not_stopped(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
         """A node that an open service may still need is stopped only after a decision about that service.
 
         `known` is the status on which the operator based the deletion.
@@ -236,7 +236,7 @@ class Invariants:
         if process.node_id in _needed(history, key) and _could_form_quorum(history, key, _declared_lost(known)):
             raise Violation(f"{name} is ended although its service could go on")
 
-    def rule_2_nothing_is_released_that_runs(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
+    def rule_2_running_pods_are_not_released(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
         pod = history.cluster.pods.get(name)
         if pod is None or pod.uid != uid or history.deleting:
             return
@@ -255,13 +255,13 @@ class Invariants:
             machine = history.cluster.machines.get(pod.machine or "")
             if machine is None:
                 continue
-            if history.hears(pod):
+            if history.responds_to_operator(pod):
                 self._said_gone.discard(pod.name)
                 self._heard_on[pod.name] = machine.uid
             elif machine.given_up or machine.uid != self._heard_on.get(pod.name, machine.first_uid):
                 self._said_gone.add(pod.name)
 
-    def is_forgone(self, leader: Process) -> bool:
+    def is_abandoned_with_approval(self, leader: Process) -> bool:
         """Return whether the node was declared lost and its service was recovered with approved data loss."""
         return leader.pod in self._said_gone and service_of(leader.log) in self._forgone
 
@@ -271,11 +271,11 @@ class Invariants:
         chosen = attempt is not None and attempt.winner is not None and attempt.base_service in self._forgone
         return chosen or bool(status.prior_networks and self._forgone)
 
-    def _record_what_was_given_up(self, history: History) -> None:
+    def _record_abandoned_service(self, history: History) -> None:
         """Record which of two services an administrator abandoned. The loss of its commits must have been reported."""
         before, now = self._attempt, history.status.attempt
         if before is None or (now is not None and now.number == before.number):
-            if now is not None and _has_given_up_the_old(now):
+            if now is not None and _is_old_service_abandoned(now):
                 self._given_up.add(now.base_service)
             return
         past = next((past for past in history.status.history if past.number == before.number), None)
@@ -283,22 +283,22 @@ class Invariants:
             return
         if past.result is AttemptResult.SUCCEEDED:
             kept = history.status.service.public_key
-            told = history.status.service.approved_loss is not None
-            self._given_up |= {before.base_service} if told else set()
+            reported = history.status.service.approved_loss is not None
+            self._given_up |= {before.base_service} if reported else set()
         elif before.reason == Reason.TWO_SERVICES:
             recovered = before.winner.public_key if before.winner is not None else before.base_service
             self._given_up.add(recovered)
-            kept, told = history.status.service.public_key, True
+            kept, reported = history.status.service.public_key, True
         elif before.reason == Reason.MAY_HAVE_OPENED and past.approval is not None:
             self._given_up.add(before.base_service)
-            kept, told = history.status.service.public_key, bool(past.approval.possible_loss)
+            kept, reported = history.status.service.public_key, bool(past.approval.possible_loss)
         else:
             return
-        self._forget_what_is_not_in(history, kept, told)
+        self._forget_commits_missing_from(history, kept, reported)
 
-    def _forget_what_is_not_in(self, history: History, kept: str | None, told: bool) -> None:
+    def _forget_commits_missing_from(self, history: History, kept: str | None, told: bool) -> None:
         logs = [p.log for p in history.ccf.processes.values() if service_of(p.log) == kept]
-        log = max(logs, key=end_of)
+        log = max(logs, key=last_tx_id)
         for seqno, entry in list(history.committed.items()):
             if len(log) < seqno or log[seqno - 1] != entry:
                 if not told:
@@ -312,7 +312,9 @@ class Invariants:
 
     # Writes other than the status
 
-    def nothing_older_is_written(self, history: History, volume: str, annotation: str, status: NetworkStatus) -> None:
+    def volume_annotations_never_regress(
+        self, history: History, volume: str, annotation: str, status: NetworkStatus
+    ) -> None:
         """An older volume annotation replaces a newer one only after an administrator's decision."""
         claim = history.cluster.claims.get(volume)
         before = read_annotation(claim.annotations.get(VOLUME_ANNOTATION)) if claim is not None else None
@@ -330,7 +332,7 @@ class Invariants:
 
     # Candidates
 
-    def rule_4_ancestors_stay_as_they_are(self, history: History) -> None:
+    def rule_4_ancestor_generations_are_unchanged(self, history: History) -> None:
         """The generations that a candidate reads do not change while it runs."""
         if history.cluster.has_shared_storage:
             return  # A node that was wrongly declared lost can still write to its volume.
@@ -375,12 +377,12 @@ class Invariants:
                 raise Violation(f"{candidate.volume} counts as recovered, but it lies")
             if previous_service(log) != attempt.base_service or recoveries_in(log) != attempt.base_recovery_count + 1:
                 raise Violation(f"{candidate.volume} counts as recovered, but is of another service")
-            if candidate.tx_id != end_of(log[: made.seqno - 1]):
+            if candidate.tx_id != last_tx_id(log[: made.seqno - 1]):
                 raise Violation(f"{candidate.volume} has recovered something else than {candidate.tx_id}")
 
     # The choice
 
-    def rule_7_the_greatest_is_chosen_view_first(self, history: History) -> None:
+    def rule_7_winner_has_the_highest_txid(self, history: History) -> None:
         attempt = history.status.attempt
         if attempt is None or attempt.winner is None or attempt.winner.node in self._chosen_nodes():
             return
@@ -418,7 +420,7 @@ class Invariants:
         for seqno in lost:
             del history.committed[seqno]
 
-    def _record_what_was_committed(self, history: History) -> None:
+    def _record_commits(self, history: History) -> None:
         for process in history.ccf.processes.values():
             seen = self._seen_commit.get(process.pod, 0)
             if process.alive and process.commit > seen:
@@ -446,14 +448,14 @@ class Invariants:
     def rule_10_two_open_services_are_reported(self, history: History) -> None:
         """If two services are open, the status reports that with a next step, unless one of them was abandoned."""
         attempt = history.status.attempt
-        if attempt is None or attempt.winner is None or _has_given_up_the_old(attempt):
+        if attempt is None or attempt.winner is None or _is_old_service_abandoned(attempt):
             return
         if all(_serves(history, key) for key in (attempt.base_service, attempt.winner.public_key)):
-            told = attempt.reason == Reason.TWO_SERVICES and attempt.token in history.status.next_step
-            if not told and history.status.outdated is None:
+            reported = attempt.reason == Reason.TWO_SERVICES and attempt.token in history.status.next_step
+            if not reported and history.status.outdated is None:
                 raise Violation(f"two services are open, and the status says {history.status.reason}")
 
-    def _record_what_was_opened(self, history: History) -> None:
+    def _record_opened_services(self, history: History) -> None:
         """Record the opened services. A second successor of a service never opens while any of the first remains."""
         for process in history.ccf.processes.values():
             committed = process.log[: process.commit]
@@ -462,7 +464,8 @@ class Invariants:
                 continue
             rivals = {other for other, count in self._opened.items() if count == recoveries_in(committed)}
             if any(
-                is_left(history, it) and not _approved_despite_opening(history, it) for it in rivals - self._given_up
+                has_node_or_ledger(history, it) and not _approved_despite_opening(history, it)
+                for it in rivals - self._given_up
             ):
                 raise Violation(f"{key[:8]} is the second service that was opened after so many recoveries")
             self._opened[key] = recoveries_in(committed)
@@ -492,7 +495,7 @@ class Invariants:
         logs = (process.log for process in history.ccf.processes.values())
         return key in self._opened or any(service_of(log) == key and has_opened(log) for log in logs)
 
-    def rules_13_15_a_living_network_is_waited_for(self, history: History) -> None:
+    def rules_13_15_viable_network_is_not_abandoned(self, history: History) -> None:
         """A recovered network is abandoned only if it lost its quorum or CCF can no longer open it."""
         before, now = self._attempt, history.status.attempt
         if before is None or before.winner is None or (now is not None and now.number == before.number):
@@ -508,7 +511,7 @@ class Invariants:
         if mine and _could_form_quorum(history, key, self._said_gone) and not dead_end:
             raise Violation(f"attempt {before.number} is given up ({ended.message}), but its network lives")
 
-    def rules_14_17_lineages_are_of_open_services_and_whole(self, history: History) -> None:
+    def rules_14_17_lineages_are_complete_and_from_opened_services(self, history: History) -> None:
         """Each lineage is recoverable on its own, and has no generation from an attempt that never opened."""
         for volume in history.status.volumes:
             claim = history.cluster.claims.get(volume.name)
@@ -574,7 +577,7 @@ def rules_checked() -> set[int]:
     return {int(number) for name in named for number in re.findall(r"_(\d+)(?=_)", name)}
 
 
-def _has_given_up_the_old(attempt: Attempt) -> bool:
+def _is_old_service_abandoned(attempt: Attempt) -> bool:
     """Return whether an administrator preferred the recovered service to the old one after the winner was chosen."""
     approval, winner = attempt.approval, attempt.winner
     return approval is not None and winner is not None and approval.at > winner.chosen_at
@@ -585,15 +588,15 @@ def _serves(history: History, key: str) -> bool:
     leader = history.ccf.leader(key)
     if leader is None or status_of(leader.log[: leader.commit]) != OPEN:
         return False
-    heard = {
+    observed = {
         pod.process.node_id
         for pod in history.cluster.pods.values()
-        if pod.process is not None and history.hears(pod) and pod.process.primary == leader.node_id
+        if pod.process is not None and history.responds_to_operator(pod) and pod.process.primary == leader.node_id
     }
-    return leader.node_id in heard and all(majority_of(nodes, heard) for _, nodes in leader.active())
+    return leader.node_id in observed and all(majority_of(nodes, observed) for _, nodes in leader.active())
 
 
-def is_left(history: History, key: str) -> bool:
+def has_node_or_ledger(history: History, key: str) -> bool:
     """Return whether a service still has a running node, or a volume with a ledger that one of its nodes wrote."""
     claims = (*history.cluster.claims.values(), *history.cluster.released.values())
     kept = {id(generation) for claim in claims for generation in claim.generations.values()}
@@ -626,7 +629,7 @@ def _live_processes(history: History, key: str | None, said_gone: Set[str] = fro
 
 
 def _newest(history: History, key: str | None) -> Process | None:
-    return max(_live_processes(history, key), key=lambda p: end_of(p.log), default=None)
+    return max(_live_processes(history, key), key=lambda p: last_tx_id(p.log), default=None)
 
 
 def _needed(history: History, key: str | None) -> frozenset[str]:
@@ -644,5 +647,5 @@ def _could_form_quorum(history: History, key: str | None, said_gone: Set[str]) -
 def _is_image_new(history: History) -> bool:
     """Return whether no recorded node uses the spec's image, and its CCF version is unknown."""
     spec, status = history.spec, history.status
-    told = {one.image for one in status.images if one.version is not None}
-    return spec.ccf_version is None and spec.image not in told | {record.image for record in status.nodes}
+    reported = {one.image for one in status.images if one.version is not None}
+    return spec.ccf_version is None and spec.image not in reported | {record.image for record in status.nodes}

@@ -34,8 +34,8 @@ from unit.simulation.ccf_model import (
     Log,
     Process,
     configurations,
-    end_of,
     has_opened,
+    last_tx_id,
     read_lineage,
     recoveries_in,
     service_of,
@@ -434,7 +434,7 @@ class Kubernetes:
             if not pod.is_gated:
                 self._schedule(pod)
         self.probes.tick(now)
-        self._end_orphans()
+        self._stop_orphans()
         self._protect_claims()
         for pod in list(self.pods.values()):
             machine = self.machines.get(pod.machine or "")
@@ -504,7 +504,7 @@ class Kubernetes:
             held.uid, held.deleting, held.annotations = claim.uid, False, {}
             self.claims[waiting] = held
 
-    def _end_orphans(self) -> None:
+    def _stop_orphans(self) -> None:
         """Stop the processes of removed pods, as a kubelet does before it starts other pods."""
         for pod in list(self.orphans):
             machine = self.machines[pod.machine or ""] if pod.machine is not None else None
@@ -566,7 +566,7 @@ class Kubernetes:
         elif pod.process is not None and pod.process.alive:
             pod.seen = ContainerView(running=True, started_at=pod.seen.started_at or now)
         elif pod.process is not None and pod.seen.terminated is None:
-            pod.seen = ContainerView(started_at=now, terminated=_end_of_ccf(pod))
+            pod.seen = ContainerView(started_at=now, terminated=_ccf_termination(pod))
 
     def _report_rejected(self, pod: Pod, now: datetime) -> None:
         """Stop a rejected pod and report its termination, at the time that `reports` selects."""
@@ -772,31 +772,31 @@ class Kubernetes:
         if machine.on:
             return
         machine.on, machine.boot = True, machine.boot + 1
-        self.take_back(name)
+        self.readmit_host(name)
         for pod in self.pods.values():
             reported = pod.seen.terminated is not None or pod.rejected is not None
             if pod.machine == name and pod.process is not None and not reported:
                 pod.seen = ContainerView(terminated=Terminated(255, says))
 
-    def give_up(self, name: str, *, deleted: bool, lingers: bool) -> None:
+    def declare_host_lost(self, name: str, *, deleted: bool, lingers: bool) -> None:
         """Declare a host lost, even if it is still running."""
         machine = self.machines[name]
         machine.tainted, machine.exists = machine.tainted or not deleted, machine.exists and not deleted
         machine.lingers = lingers
 
-    def take_back(self, name: str) -> None:
+    def readmit_host(self, name: str) -> None:
         """Remove the taint, or register the Node again with a new UID."""
         machine = self.machines[name]
         machine.tainted = machine.lingers = False
         if not machine.exists:
             machine.exists, machine.uid = True, self._uid()
 
-    def lose_sight(self, name: str) -> None:
+    def disconnect_host(self, name: str) -> None:
         """Disconnect a host from the API server and the operator. Its pods keep running."""
         self.machines[name].cut = True
         self._mute(name, mute=True)
 
-    def hear_again(self, name: str) -> None:
+    def reconnect_nodes(self, name: str) -> None:
         """Let the operator reach a host's nodes again. Its kubelet can stay disconnected."""
         self._mute(name, mute=False)
 
@@ -839,7 +839,7 @@ class Kubernetes:
             ip="10.0.0.1" if pod.machine and pod.stuck is not PodState.ATTACHING and not pod.rejected else None,
             machine=pod.machine,
             owner_uid=pod.owner_uid,
-            stage=ContainerView(terminated=_end_of_stage(pod))
+            stage=ContainerView(terminated=_stage_termination(pod))
             if started
             else (ContainerView() if pod.rejected else _stuck_stage(pod)),
             ccf=_ccf_view(pod),
@@ -933,7 +933,7 @@ def _why_killed(pod: Pod) -> str:
     return "OOMKilled" if pod.out_of_memory else "Error"
 
 
-def _end_of_ccf(pod: Pod) -> Terminated:
+def _ccf_termination(pod: Pod) -> Terminated:
     """Return the termination that a kubelet reports when CCF exits unexpectedly."""
     if pod.failed_to_write:  # From 7.0.19 on, the message need not mention disk space.
         return Terminated(134, "Error", "Ledger operations task failed with exception: Failed to write entry to ledger")
@@ -952,7 +952,7 @@ def _lacks_its_image(pod: Pod) -> bool:
     return pod.stuck is PodState.PULLING and pod.image not in PULLED and pod.machine is not None and not pod.rejected
 
 
-def _end_of_stage(pod: Pod) -> Terminated:
+def _stage_termination(pod: Pod) -> Terminated:
     return Terminated(pod.stage_code or 0, _why_killed(pod) if pod.stage_code else "Completed", pod.stage_message)
 
 
@@ -1015,7 +1015,7 @@ def _survey(log: Log, written: int) -> dict[str, object]:
     """Return the survey of a ledger that should have `written` entries, and whose intact part is `log`."""
     last = configurations(log)[-4:]
     return {
-        "lastSigned": str(end_of(log)) if log else None,
+        "lastSigned": str(last_tx_id(log)) if log else None,
         "committedEnd": 0,
         "sound": len(log) == written,
         "problems": [] if len(log) == written else ["bits"],

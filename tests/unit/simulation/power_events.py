@@ -45,7 +45,7 @@ def _reboot(history: History, hosts: list[str], how: int) -> None:
 
 def _taint(history: History, hosts: list[str]) -> None:
     for host in hosts:
-        history.cluster.give_up(host, deleted=False, lingers=False)
+        history.cluster.declare_host_lost(host, deleted=False, lingers=False)
 
 
 def _reboot_while_writing(history: History, pick: int, how: int) -> None:
@@ -131,7 +131,7 @@ def _destroy(history: History, pick: int, how: int) -> None:
     _write_on(history, hosts)
     if how % 3 == 2:
         for host in hosts:
-            history.cluster.lose_sight(host)
+            history.cluster.disconnect_host(host)
         history.reconcile()
     history.pass_time(3600 if how % 3 else 1)
     _power_off(history, hosts)
@@ -142,8 +142,8 @@ def _declare_partition_lost(history: History, pick: int, how: int) -> None:
     """The Nodes of a partitioned majority are deleted or tainted. It keeps committing while its volumes are read."""
     hosts = _hosts(history, pick | 1)
     for host in hosts:
-        history.cluster.lose_sight(host)
-        history.cluster.give_up(host, deleted=how % 4 > 0, lingers=False)
+        history.cluster.disconnect_host(host)
+        history.cluster.declare_host_lost(host, deleted=how % 4 > 0, lingers=False)
     for _ in range(6):
         history.reconcile()
         _write_on(history, hosts)

@@ -33,7 +33,7 @@ def _opened(nodes: int, trusted: bool, _with_staging_pods: bool) -> History:
     history.settle()
     history.open()
     history.settle()
-    assert history.is_whole(), (history.status.phase, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.message)
     return history
 
 
@@ -50,7 +50,7 @@ def kill(history: History, *names: str) -> None:
         history.kill(name)
 
 
-def commits(history: History, writes: int = 1) -> None:
+def assert_writes_commit(history: History, writes: int = 1) -> None:
     """Send client writes, and check that at least one entry commits."""
     before = len(history.committed)
     for _ in range(writes):
@@ -62,22 +62,22 @@ def names(history: History) -> list[str]:
     return [pod.name for pod in history.processes()]
 
 
-def ends_whole(history: History) -> None:
+def heal_and_assert_healthy(history: History) -> None:
     """Repair all faults, and check that the network becomes healthy and idle without data loss."""
-    history.see_to_the_end()
-    check_whole(history)
+    history.run_to_completion()
+    assert_healthy_without_loss(history)
 
 
-def check_whole(history: History) -> None:
+def assert_healthy_without_loss(history: History) -> None:
     """Check that the network is healthy and idle, and has every committed entry."""
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     history.check_nothing_is_lost()
     history.check_is_settled()
 
 
-def ends_blocked_without_winner(history: History) -> None:
+def assert_blocked_without_winner(history: History) -> None:
     """Check that the recovery is blocked without a winner, because data may be missing."""
-    history.see_to_the_end()
+    history.run_to_completion()
     assert history.status.phase is Phase.BLOCKED, (history.status.phase, history.status.reason)
     assert history.status.attempt is not None
     assert history.status.attempt.winner is None
@@ -91,11 +91,11 @@ def reconcile_until(history: History, what: Callable[[], object], passes: int = 
     raise AssertionError(f"never came: {history.status.phase} {history.status.reason} {history.status.message}")
 
 
-def chosen(history: History) -> bool:
+def has_winner(history: History) -> bool:
     return history.status.attempt is not None and history.status.attempt.winner is not None
 
 
-def asked(history: History) -> bool:
+def is_awaiting_members(history: History) -> bool:
     attempt = history.status.attempt
     return attempt is not None and attempt.phase is AttemptPhase.AWAITING_MEMBERS
 
@@ -104,7 +104,7 @@ def awaiting_members() -> History:
     """Return a recovered network that waits for its members to open it."""
     history = opened()
     kill(history)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
     return history
 
 
@@ -114,17 +114,17 @@ def awaiting_members() -> History:
 def a_majority_is_killed() -> None:
     history = opened()
     kill(history, *names(history)[:2])
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def every_other_operator_dies_of_its_first_effect() -> None:
+def operator_crashes_in_every_second_reconcile() -> None:
     """One operator writes the status and crashes. The next applies the effects and publishes the Events."""
     history = opened()
     kill(history, *names(history)[:2])
     for _ in range(40):
         history.reconcile(stop_after=0)
         history.reconcile()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert [past.number for past in history.status.history] == [1]
 
 
@@ -138,11 +138,11 @@ def kubelets_are_cut_off() -> None:
         history.reconcile()
         history.write()
     assert history.status.attempt is None
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
-def everybody_is_silent() -> None:
+def all_nodes_are_unresponsive() -> None:
     history = opened()
     for pod in history.processes():
         history.process(pod.name).mute = True
@@ -150,7 +150,7 @@ def everybody_is_silent() -> None:
         history.pass_time(60)
         history.reconcile()
         assert history.status.attempt is None
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -166,17 +166,17 @@ def the_operator_is_cut_off() -> None:
         assert history.status.attempt is None
         assert {pod.name for pod in history.processes()} == before
     assert history.status.reason == "OperatorIsolated"
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert {pod.name for pod in history.processes()} == before
     assert history.status.recoveries == 0
 
 
-def one_is_recovered_twice() -> None:
+def service_is_recovered_twice() -> None:
     """The second recovery reads a ledger that spans two generations."""
     history = opened(1)
     for _ in range(2):
         kill(history)
-        ends_whole(history)
+        heal_and_assert_healthy(history)
         history.write()
     assert history.status.recoveries == 2
 
@@ -194,7 +194,7 @@ def a_candidate_hangs() -> None:
     for _ in range(40):
         history.reconcile()
         history.pass_time(60)
-    assert chosen(history), history.status.message
+    assert has_winner(history), history.status.message
 
 
 def freeze_candidates(history: History, *volumes: str) -> None:
@@ -203,38 +203,38 @@ def freeze_candidates(history: History, *volumes: str) -> None:
             pod.process.frozen = True  # type: ignore[union-attr]
 
 
-def a_candidate_that_could_be_no_better_hangs() -> None:
+def candidate_that_cannot_win_hangs() -> None:
     """The survey shows that a hung candidate cannot have a better ledger, so the choice does not wait for it."""
     history = opened()
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, *[pod.volume for pod in history.processes()[1:]])
-    reconcile_until(history, lambda: chosen(history), passes=5)
-    ends_whole(history)
+    reconcile_until(history, lambda: has_winner(history), passes=5)
+    heal_and_assert_healthy(history)
 
 
-def those_that_have_all_recover_last() -> None:
+def complete_ledgers_recover_last() -> None:
     history = opened()
     third = names(history)[2]
     history.process(third).slow = True
-    commits(history, 3)
+    assert_writes_commit(history, 3)
     volumes = [pod.volume for pod in history.processes() if pod.name != third]
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     freeze_candidates(history, *volumes)
     for _ in range(5):
         history.reconcile()
-    assert not chosen(history)
+    assert not has_winner(history)
     for pod in history.processes():
         pod.process.frozen = False  # type: ignore[union-attr]
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def a_volume_is_of_an_earlier_service() -> None:
+def volume_holds_an_earlier_service() -> None:
     """A volume restored from a backup has a much longer ledger than the current service (CCF facts §8.8)."""
     history = opened()
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     history.write()
     history.settle()
     volume = next(v for v in history.status.volumes if v.lineage == max(v.lineage for v in history.status.volumes))
@@ -243,10 +243,10 @@ def a_volume_is_of_an_earlier_service() -> None:
     claim.foreign = True
     claim.generations[volume.lineage[-1]] = Generation(0, [*old, *(Entry(99, f"old {n}") for n in range(99))])
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def damage_hides_what_was_committed() -> None:
+def damage_hides_committed_entries() -> None:
     """The complete ledger is lost, the second is damaged, and the third lags behind."""
     history = opened()
     first, second, third = names(history)
@@ -257,19 +257,19 @@ def damage_hides_what_was_committed() -> None:
     kill(history)
     history.cluster.claims[volumes[second]].damage = 4
     history.lose_claim(volumes[first])
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def a_long_ledger_has_rotted_where_ccf_does_not_read() -> None:
+def ledger_is_corrupt_where_ccf_does_not_read() -> None:
     """The corrupted ledger is the one that would win a tie."""
     history = opened()
     history.cluster.has_long_ledgers = True
     rotten = min(history.cluster.claims)
     history.cluster.claims[rotten].damage = 4
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     history.cluster.claims[rotten].damage = None
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.history[0].winner_volume != rotten
 
 
@@ -280,11 +280,11 @@ def comparers_are_refused() -> None:
     for _ in range(20):
         history.pass_time(5)
         history.reconcile()
-    assert chosen(history)
-    ends_whole(history)
+    assert has_winner(history)
+    heal_and_assert_healthy(history)
 
 
-def a_primary_appends_in_vain() -> None:
+def primary_appends_entries_that_never_commit() -> None:
     """The greater seqno is on the branch that never committed (CCF facts §8.3)."""
     history = opened()
     cut_off = history.leader()
@@ -296,11 +296,11 @@ def a_primary_appends_in_vain() -> None:
         history.write()
     history.settle()
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert "Fork" in {event.reason for event in history.published}
 
 
-def joiners_go_on_before_their_trust_was_seen_committed() -> None:
+def joiners_commit_before_their_trust_is_observed() -> None:
     """The first node terminates at that moment. The operator already knows the volumes with the joiners' commits."""
     history = opened(1)
     history.spec = history.spec.model_copy(update={"nodes": 3})
@@ -317,9 +317,9 @@ def joiners_go_on_before_their_trust_was_seen_committed() -> None:
     history.ccf.spread(first)
     history.kill(first.pod)
     history.reconcile()
-    commits(history)
+    assert_writes_commit(history)
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def _cut_off_with_a_joiner(history: History) -> tuple[Process, Process]:
@@ -342,12 +342,12 @@ def a_primary_trusts_a_joiner_as_it_is_cut_off() -> None:
     isolated, joiner = _cut_off_with_a_joiner(history)
     history.ccf.tick()
     isolated.side = joiner.side = 0
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
     assert joiner.pod not in names(history)
 
 
-def the_others_elect_one_that_commits_nothing() -> None:
+def backups_elect_a_primary_that_commits_nothing() -> None:
     """The new primary does not know the joiner, but the partitioned primary can still win an election, and does."""
     history = opened()
     isolated, joiner = _cut_off_with_a_joiner(history)
@@ -363,7 +363,7 @@ def the_others_elect_one_that_commits_nothing() -> None:
     history.kill(elected.pod)
     for process in others:
         process.gets = 10**6
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
     assert joiner.pod in names(history)
 
@@ -378,8 +378,8 @@ def a_survivor_cannot_be_fenced() -> None:
     for _ in range(40):
         history.reconcile()
         history.pass_time(20)
-    assert chosen(history), history.status.message
-    ends_whole(history)
+    assert has_winner(history), history.status.message
+    heal_and_assert_healthy(history)
 
 
 def a_survivor_that_is_needed_cannot_be_fenced() -> None:
@@ -408,26 +408,26 @@ def a_candidate_lies(how: int, result: CandidateResult) -> None:
     liar = history.processes()[0]
     assert liar.process is not None
     liar.process.lie = how
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     attempt = history.status.attempt
     assert attempt is not None
     assert {c.node: c.result for c in attempt.candidates}[liar.name] is result
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def it_counts_another_recovery() -> None:
+def candidate_reports_wrong_recovery_count() -> None:
     a_candidate_lies(1, CandidateResult.WRONG_SERVICE)
 
 
-def it_names_another_service_before_it() -> None:
+def candidate_reports_wrong_previous_service() -> None:
     a_candidate_lies(2, CandidateResult.WRONG_SERVICE)
 
 
-def it_claims_more_than_its_ledger_holds() -> None:
+def candidate_reports_txid_beyond_its_ledger() -> None:
     a_candidate_lies(3, CandidateResult.DAMAGED)
 
 
-def the_configuration_grew_unseen() -> None:
+def configuration_grows_while_operator_is_down() -> None:
     """While the operator is down, two joiners are trusted and continue without the first node."""
     history = opened(1)
     history.spec = history.spec.model_copy(update={"nodes": 3})
@@ -439,12 +439,12 @@ def the_configuration_grew_unseen() -> None:
     history.pass_time(1)
     history.kill(leader.pod)
     history.pass_time(1)
-    commits(history)
+    assert_writes_commit(history)
     kill(history)
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def only_the_one_that_lags_is_left() -> None:
+def only_a_lagging_ledger_remains() -> None:
     history = opened()
     first, second, third = names(history)
     history.settle()
@@ -455,20 +455,20 @@ def only_the_one_that_lags_is_left() -> None:
     kill(history)
     history.lose_claim(volumes[first])
     history.lose_claim(volumes[second])
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def the_ends_of_all_disks_are_lost(trusted: bool = True) -> None:
+def power_cut_loses_observed_commits(trusted: bool = True) -> None:
     """A power cut on all hosts loses entries that the high-water mark covers."""
     history = opened(trusted=trusted)
     history.pass_time(6)
     history.settle()
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=2)
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def the_ends_of_all_disks_are_lost_unseen() -> None:
+def power_cut_loses_unobserved_commits() -> None:
     """A power cut on all hosts loses entries that the operator has not observed."""
     history = opened()
     history.settle()
@@ -476,10 +476,10 @@ def the_ends_of_all_disks_are_lost_unseen() -> None:
         history.write()
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=3)
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def the_ends_of_all_disks_are_lost_and_nobody_says_so() -> None:
+def power_cut_shows_only_in_boot_ids() -> None:
     """After the hosts return, their new boot IDs are the only sign of the power cut."""
     history = opened()
     history.settle()
@@ -489,10 +489,10 @@ def the_ends_of_all_disks_are_lost_and_nobody_says_so() -> None:
         history.cluster.power_off(machine, unsynced=3)
     for machine in history.cluster.machines:
         history.cluster.power_on(machine, says="Error")
-    ends_blocked_without_winner(history)
+    assert_blocked_without_winner(history)
 
 
-def an_approval_is_of_what_was_shown() -> None:
+def approval_covers_only_the_reported_loss() -> None:
     history = opened()
     history.settle()
     for machine in history.cluster.machines:
@@ -505,9 +505,9 @@ def an_approval_is_of_what_was_shown() -> None:
     history.decide(Action.EXCLUDE, volume=attempt.candidates[0].volume)
     history.reconcile()
     history.decide(Action.APPROVE, token=shown)
-    ends_blocked_without_winner(history)
-    history.see_to_the_end(decides=True)
-    assert history.is_whole(), history.status.message
+    assert_blocked_without_winner(history)
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), history.status.message
 
 
 def a_joiner_lags_behind() -> None:
@@ -522,13 +522,13 @@ def a_joiner_lags_behind() -> None:
     assert record is not None
     assert record.joined_at is None
     late[0].gets = 10**6
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def all_have_joined_when_members_are_asked() -> None:
+def all_nodes_join_before_members_are_awaited() -> None:
     history = awaiting_members()
     assert sum(record.joined_at is not None for record in history.status.nodes if record.attempt) == 3
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def a_joiner_dies_while_the_ledger_is_read() -> None:
@@ -538,7 +538,7 @@ def a_joiner_dies_while_the_ledger_is_read() -> None:
     history.kill(next(p.pod for p in history.ccf.processes.values() if p.alive and p.target))
     for _ in range(10):
         history.reconcile()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def the_winner_cannot_read_its_private_ledger() -> None:
@@ -548,7 +548,7 @@ def the_winner_cannot_read_its_private_ledger() -> None:
     leader.rotten = True
     history.accept()
     history.submit_shares(reading=3)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
@@ -557,7 +557,7 @@ def a_ledger_does_not_decrypt() -> None:
     history = opened()
     kill(history)
     for _ in range(4):
-        reconcile_until(history, lambda: asked(history))
+        reconcile_until(history, lambda: is_awaiting_members(history))
         attempt = history.status.attempt
         assert attempt is not None
         assert attempt.winner is not None
@@ -569,31 +569,31 @@ def a_ledger_does_not_decrypt() -> None:
         history.settle()
         if history.status.recoveries:
             break
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def nobody_can_read_the_private_ledger() -> None:
+def no_node_can_read_the_private_ledger() -> None:
     history = awaiting_members()
     for pod in history.processes():
         pod.process.rotten = True  # type: ignore[union-attr]
     history.accept()
     history.submit_shares(reading=3)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def members_open_it_unasked_and_it_is_lost() -> None:
+def service_is_opened_early_and_lost() -> None:
     """No reconcile runs between the choice and the loss, so only the winner's volume records the opening."""
     history = opened()
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     history.accept()
     history.submit_shares()
-    commits(history)
+    assert_writes_commit(history)
     kill(history)
-    history.see_to_the_end(decides=True)
-    ends_whole(history)
+    history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
 
 
 def an_impostor_answers() -> None:
@@ -609,7 +609,7 @@ def an_impostor_answers() -> None:
     assert record is not None
     assert "12345678" in (record.note or ""), "the ID of the node that answered"
     assert history.status.attempt is None
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def members_are_slow() -> None:
@@ -619,7 +619,7 @@ def members_are_slow() -> None:
         history.pass_time(10**5)
         history.reconcile()
     assert (history.status.phase, history.status.next_step) == (Phase.AWAITING_MEMBERS, step)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def an_opening_is_seen_before_it_commits() -> None:
@@ -634,7 +634,7 @@ def an_opening_is_seen_before_it_commits() -> None:
     history.submit_shares(commit=False)
     history.reconcile()
     history.kill(leader.pod)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def the_winner_dies_among_its_joiners() -> None:
@@ -645,22 +645,22 @@ def the_winner_dies_among_its_joiners() -> None:
     history.settle()
     assert history.status.attempt is not None
     assert history.status.attempt.number == 1, "a quorum of the recovering network lives"
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def opened_and_lost_while_nobody_looked() -> None:
+def service_is_opened_and_lost_while_operator_is_down() -> None:
     """While the operator is down, the members open the recovered service, clients write, and the nodes die."""
     history = awaiting_members()
     history.accept()
     history.submit_shares()
     history.pass_time(1)
-    commits(history, writes=3)
+    assert_writes_commit(history, writes=3)
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 2
 
 
-def opened_by_two_that_die_while_the_others_cannot_go_on() -> None:
+def service_is_opened_and_lost_while_joiners_are_partitioned() -> None:
     """Two joiners are partitioned from the winner, which trusts two more after the network is scaled up.
 
     The members open the service on a majority, clients write, and that majority dies before the next reconcile. The
@@ -679,18 +679,18 @@ def opened_by_two_that_die_while_the_others_cannot_go_on() -> None:
     history.pass_time(1)
     history.accept()
     history.submit_shares()
-    commits(history, writes=3)
+    assert_writes_commit(history, writes=3)
     kill(history, *(joiner.pod for joiner in first))
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 2
 
 
-def the_winner_dies_before_anybody_was_asked() -> None:
+def winner_dies_before_members_are_awaited() -> None:
     history = opened(1)
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert [past.result for past in history.status.history].count(AttemptResult.SUPERSEDED) >= 1
 
 
@@ -705,16 +705,16 @@ def joiners_get_no_snapshot(until: Callable[[History], bool]) -> None:
     history.decide(Action.ABORT)
     reconcile_until(history, lambda: history.status.paused is not None)
     history.decide(Action.RESUME)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.history[-1].failed_snapshot == 3
 
 
 def joiners_get_no_snapshot_before_members_are_asked() -> None:
-    joiners_get_no_snapshot(lambda history: not asked(history))
+    joiners_get_no_snapshot(lambda history: not is_awaiting_members(history))
 
 
 def joiners_get_no_snapshot_and_members_are_asked() -> None:
-    joiners_get_no_snapshot(asked)
+    joiners_get_no_snapshot(is_awaiting_members)
 
 
 def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None], ...] = ()) -> None:
@@ -746,7 +746,7 @@ def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None
         history.accept()
         history.submit_shares()
         history.trust_and_remove()
-    check_whole(history)
+    assert_healthy_without_loss(history)
     assert history.status.recoveries == 1
 
 
@@ -759,7 +759,7 @@ def every_disk_fills_after_the_choice() -> None:
     """The status reports the missing disk space, and the recovery continues when that space is available."""
     history = opened()
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     volumes = list(history.cluster.claims)
     for volume in volumes:
         history.cluster.fill(volume)
@@ -775,10 +775,10 @@ def every_disk_fills_after_the_choice() -> None:
     assert "ENOSPC" in (history.status.next_step or "")
     for volume in volumes:
         history.cluster.drain(volume)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def a_retired_node_is_not_hurried() -> None:
+def retired_node_is_not_stopped_early() -> None:
     history = opened()
     history.spec = history.spec.model_copy(update={"nodes": 2})
     history.generation += 1
@@ -789,7 +789,7 @@ def a_retired_node_is_not_hurried() -> None:
         process.slow = process is not leader
     history.trust_and_remove()  # The reconfiguration does not commit yet.
     history.settle()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def a_drill() -> None:
@@ -800,7 +800,7 @@ def a_drill() -> None:
     while history.status.attempt is None:
         history.write()
         history.reconcile()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
@@ -810,12 +810,12 @@ def a_drill_whose_operator_dies_at_every_effect() -> None:
     for effects in range(12):
         history.write()
         history.reconcile(stop_after=effects % 4)
-        history.do_late()
-    ends_whole(history)
+        history.apply_delayed_effects()
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def a_drill_that_is_cut_off() -> None:
+def drill_with_disconnected_kubelets() -> None:
     """Two disconnected kubelets do not stop their nodes. No attempt begins until they do."""
     history = opened()
     for name in ("m0", "m1"):
@@ -827,11 +827,11 @@ def a_drill_that_is_cut_off() -> None:
         history.write()
     assert history.status.attempt is None
     assert history.status.reason == "EndingNodes"
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def what_hangs_is_given_up() -> None:
+def administrator_stops_hung_nodes() -> None:
     """Unresponsive nodes do not prove a quorum loss. An administrator stops them, and their terminations prove it."""
     history = opened()
     for pod in history.processes()[:2]:
@@ -840,10 +840,10 @@ def what_hangs_is_given_up() -> None:
     reconcile_until(history, lambda: history.status.reason == "QuorumSuspected")
     history.start_recovery()
     reconcile_until(history, lambda: history.status.attempt is not None)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def it_is_deleted_and_applied_again() -> None:
+def network_is_deleted_and_reapplied() -> None:
     """An administrator decides whether to recover the existing volumes. No node starts before that."""
     history = opened()
     history.settle()
@@ -851,34 +851,34 @@ def it_is_deleted_and_applied_again() -> None:
     history.settle()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "VolumesFound")
     assert not history.cluster.pods
-    history.see_to_the_end(decides=True)
-    ends_whole(history)
+    history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
 
 
-def it_is_deleted_in_the_middle_of_a_recovery() -> None:
+def network_is_deleted_during_recovery() -> None:
     history = opened()
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     history.delete_and_apply()
-    history.see_to_the_end(decides=True)
-    ends_whole(history)
+    history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
 
 
-def the_status_is_lost_while_all_is_well() -> None:
+def status_of_healthy_network_is_lost() -> None:
     """The operator rebuilds the status from the nodes and their PVCs."""
     history = opened()
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     history.write()
     history.settle()
     pods = names(history)
     history.lose_status()
     history.settle()
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     assert names(history) == pods
     assert history.status.recoveries == 1
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def the_status_is_lost_after_a_pod_has_gone() -> None:
@@ -889,7 +889,7 @@ def the_status_is_lost_after_a_pod_has_gone() -> None:
     reconcile_until(history, lambda: gone not in history.cluster.pods)
     history.lose_status()
     history.pass_time(60)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def the_status_is_lost_before_anything_was_recovered() -> None:
@@ -898,7 +898,7 @@ def the_status_is_lost_before_anything_was_recovered() -> None:
     kill(history)
     reconcile_until(history, lambda: len(history.processes()) == 3)
     history.lose_status()
-    ends_healthy_after_adoption(history)
+    adopt_and_assert_healthy(history)
 
 
 def the_status_is_lost_while_members_are_awaited() -> None:
@@ -910,41 +910,41 @@ def the_status_is_lost_while_members_are_awaited() -> None:
     history.reconcile()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "VolumesFound")
     history.settle()
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     assert history.status.recoveries == 1
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def the_status_is_lost_and_members_do_not_come() -> None:
+def status_is_lost_and_members_never_vote() -> None:
     history = awaiting_members()
     history.lose_status()
-    ends_healthy_after_adoption(history)
+    adopt_and_assert_healthy(history)
 
 
-def the_status_is_lost_and_then_all_that_was_opened_since() -> None:
+def status_and_then_recovered_service_are_lost() -> None:
     """The PVC annotations name the previous service, so the operator reads the volumes before it adopts them."""
     history = awaiting_members()
     history.accept()
     history.submit_shares()
-    commits(history)
+    assert_writes_commit(history)
     kill(history)
     history.lose_status()
-    ends_healthy_after_adoption(history)
+    adopt_and_assert_healthy(history)
     assert history.status.recoveries == 2
 
 
-def believed_gone(history: History, *machines: str) -> None:
+def declare_hosts_lost(history: History, *machines: str) -> None:
     """Disconnect hosts and taint them out-of-service, while their nodes keep running."""
     for name in machines:
-        history.cluster.lose_sight(name)
-        history.cluster.give_up(name, deleted=False, lingers=True)
+        history.cluster.disconnect_host(name)
+        history.cluster.declare_host_lost(name, deleted=False, lingers=True)
 
 
-def come_back(history: History, *machines: str) -> None:
+def reconnect_hosts(history: History, *machines: str) -> None:
     for name in machines:
-        history.cluster.hear_again(name)
-        history.cluster.take_back(name)
+        history.cluster.reconnect_nodes(name)
+        history.cluster.readmit_host(name)
 
 
 def record_attempt_without_effects(history: History) -> None:
@@ -958,23 +958,23 @@ def record_attempt_without_effects(history: History) -> None:
 def a_service_comes_back_before_anything_was_fenced() -> None:
     history = opened()
     before = names(history)
-    believed_gone(history, "m0", "m1")
+    declare_hosts_lost(history, "m0", "m1")
     record_attempt_without_effects(history)
-    come_back(history, "m0", "m1")
-    ends_whole(history)
+    reconnect_hosts(history, "m0", "m1")
+    heal_and_assert_healthy(history)
     assert names(history) == before
     assert [past.result for past in history.status.history] == [AttemptResult.ABANDONED]
 
 
-def a_node_comes_back_before_its_volumes_candidate_was_made() -> None:
+def node_returns_before_its_candidate_is_created() -> None:
     history = opened()
-    believed_gone(history, "m0", "m1")
+    declare_hosts_lost(history, "m0", "m1")
     record_attempt_without_effects(history)
-    come_back(history, "m1")
+    reconnect_hosts(history, "m1")
     history.cluster.machines["m1"].cut = False
     for _ in range(3):
         history.reconcile()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -982,36 +982,36 @@ def there_are_two_services(of_two: Action = Action.ABORT) -> None:
     """The old service returns after the members opened another, which was recovered from one volume with approval."""
     history = opened(trusted=True)
     history.of_two = of_two
-    believed_gone(history, "m0", "m1")
+    declare_hosts_lost(history, "m0", "m1")
     reconcile_until(history, lambda: history.status.attempt is not None)
     history.pass_time(700)
     reconcile_until(history, lambda: history.status.reason == "ApprovalRequired")
     history.decide(Action.APPROVE)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
     history.accept()
     history.submit_shares()
-    come_back(history, "m0", "m1")
+    reconnect_hosts(history, "m0", "m1")
     history.pass_time(2)
     history.write()
     history.reconcile()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "TwoServices")
-    history.see_to_the_end(decides=True)
-    ends_whole(history)
+    history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def a_person_goes_on_with_the_recovered_one() -> None:
+def administrator_keeps_the_recovered_service() -> None:
     there_are_two_services(Action.APPROVE)
 
 
-def ends_healthy_after_adoption(history: History) -> None:
+def adopt_and_assert_healthy(history: History) -> None:
     """Check that the network is blocked until an administrator stops the nodes and adopts the volumes."""
     history.settle()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "VolumesFound")
     for name in names(history):
         history.delete_by_hand(name)
-    history.see_to_the_end(decides=True)
-    ends_whole(history)
+    history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
 
 
 def _candidates(history: History) -> list[Candidate]:
@@ -1019,7 +1019,7 @@ def _candidates(history: History) -> list[Candidate]:
     return history.status.attempt.candidates
 
 
-def pods_of_a_recovery_never_become() -> None:
+def recovery_pods_never_start() -> None:
     """Candidates get stuck in each pod state. A lost sandbox is permanent, and the other causes are repaired."""
     for state in (PodState.ATTACHING, PodState.PULLING, PodState.CREATING, PodState.STAGING, PodState.STAGED):
         history = opened()
@@ -1027,10 +1027,10 @@ def pods_of_a_recovery_never_become() -> None:
         kill(history)
         history.settle()
         assert {one.stage for one in _candidates(history)} == {CandidateStage(state.value)}, state
-        ends_whole(history)
+        heal_and_assert_healthy(history)
 
 
-def what_keeps_a_candidate_is_mended_after_it_was_given_up() -> None:
+def stuck_candidate_is_unblocked_after_its_deadline() -> None:
     history = opened()
     history.cluster.sticks += [PodState.PULLING] * 6
     kill(history)
@@ -1038,7 +1038,7 @@ def what_keeps_a_candidate_is_mended_after_it_was_given_up() -> None:
     history.pass_time(601)
     history.settle()
     assert {one.result for one in _candidates(history)} == {CandidateResult.UNREACHABLE}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def candidates_get_too_little_memory() -> None:
@@ -1058,7 +1058,7 @@ def candidates_get_too_little_memory() -> None:
             history.reconcile()
             history.pass_time(120)
         assert "OOMKilled" not in history.status.message
-        ends_whole(history)
+        heal_and_assert_healthy(history)
 
 
 def candidates_are_evicted_before_they_start() -> list[str]:
@@ -1073,17 +1073,17 @@ def candidates_are_evicted_before_they_start() -> list[str]:
         history.pass_time(5)
     assert history.status.reason == Reason.NOTHING_RECOVERED
     assert "Evicted" in history.status.message
-    assert history.asks(ActionKind.DECIDE)
-    told = [history.status.message, history.status.next_step]
+    assert history.requires_action(ActionKind.DECIDE)
+    reported = [history.status.message, history.status.next_step]
     history.cluster.sticks.clear()
     for _ in range(10):
         history.reconcile()
         history.pass_time(120)
-    ends_whole(history)
-    return told
+    heal_and_assert_healthy(history)
+    return reported
 
 
-def a_candidate_is_rejected_that_runs_on() -> None:
+def rejected_candidate_keeps_running() -> None:
     """The candidate is unresponsive. Its kubelet reports the termination only on deletion. It is then replaced."""
     history = opened(1, trusted=True)
     kill(history)
@@ -1095,11 +1095,11 @@ def a_candidate_is_rejected_that_runs_on() -> None:
     for _ in range(80):
         history.reconcile()
         history.pass_time(10)
-    assert chosen(history), history.status.message
-    ends_whole(history)
+    assert has_winner(history), history.status.message
+    heal_and_assert_healthy(history)
 
 
-def a_corrected_spec_is_taken_up_by_what_never_started() -> None:
+def unstarted_pods_get_the_corrected_spec() -> None:
     history = opened()
     history.cluster.sticks += [PodState.PULLING] * 3
     kill(history)
@@ -1108,10 +1108,10 @@ def a_corrected_spec_is_taken_up_by_what_never_started() -> None:
     history.spec = history.spec.model_copy(update={"image": "ccf:corrected"})
     history.settle()
     assert not stuck & {one.node for one in _candidates(history)}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def a_joiner_whose_pod_is_refused_is_not_made_from_another_spec() -> None:
+def refused_joiner_is_not_created_from_a_changed_spec() -> None:
     """This holds even if there is no primary through which a replacement could join."""
     history = opened(trusted=True)
     history.refused = frozenset({fx.CreateNode})
@@ -1123,10 +1123,10 @@ def a_joiner_whose_pod_is_refused_is_not_made_from_another_spec() -> None:
     history.refused = frozenset()
     history.settle()
     assert refused not in names(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def the_first_nodes_never_become() -> None:
+def first_nodes_never_start() -> None:
     """The operator does not wait indefinitely for the first node or a joiner of a new service."""
     for state in (PodState.ATTACHING, PodState.CREATING, PodState.STAGED):
         history = History(3)
@@ -1135,30 +1135,30 @@ def the_first_nodes_never_become() -> None:
         history.pass_time(601)
         history.settle()
         assert len(names(history)) == 0, "its second try is stuck as well"
-        ends_whole(history)
+        heal_and_assert_healthy(history)
 
 
-def a_winner_is_rejected_and_its_end_is_never_reported() -> None:
+def exit_of_rejected_winner_is_never_reported() -> None:
     """The status explains how to check whether the winner still runs, and how to confirm that it does not."""
     history = opened(1, trusted=True)
     kill(history, *names(history))
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     (winner,) = names(history)
     history.cluster.reject(winner, "NodeAffinity", runs_on=False, reports="never")
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
-def a_node_is_rejected_that_runs_on() -> None:
+def rejected_node_keeps_running() -> None:
     """Clients are no longer routed to the node, and the status explains how to replace it."""
     for nodes in (1, 3):
         history = opened(nodes, trusted=True)
         history.cluster.reject(names(history)[0], "Evicted", runs_on=True, reports="deleted")
         history.settle()
         assert "Evicted" in history.status.message
-        assert history.asks(ActionKind.END_NODES)
+        assert history.requires_action(ActionKind.END_NODES)
         assert history.status.required_action.targets == names(history)[:1]
         assert f"delete pod {names(history)[0]}" in history.status.next_step
-        ends_whole(history)
+        heal_and_assert_healthy(history)
 
 
 def every_claim_is_deleted_in_use_and_two_nodes_die() -> None:
@@ -1171,7 +1171,7 @@ def every_claim_is_deleted_in_use_and_two_nodes_die() -> None:
     kill(history, *names(history)[:2])
     history.settle()
     assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, Reason.VOLUMES_TAKEN)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.cluster.destroyed == []
 
 
@@ -1184,7 +1184,7 @@ def pods_are_deleted_that_hold_ledgers() -> None:
     for name in dead:
         history.delete_by_hand(name)
     history.settle()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.cluster.destroyed == []
 
 
@@ -1204,7 +1204,7 @@ def pods_that_hold_ledgers_lose_their_labels() -> None:
     history.pass_time(30)
     history.settle()
     assert history.cluster.pods[third].labels[labels.VOLUME] == history.cluster.pods[third].volume
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.cluster.destroyed == []
 
 
@@ -1214,14 +1214,14 @@ def a_volume_is_deleted_by_force_and_all_nodes_die() -> list[str]:
     [lost, *_] = history.cluster.claims.values()
     lost.lost = True
     history.settle()
-    assert history.asks(ActionKind.KEEP_VOLUMES)
-    told = [history.status.next_step]
+    assert history.requires_action(ActionKind.KEEP_VOLUMES)
+    reported = [history.status.next_step]
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     [detail] = [one.detail for one in _candidates(history) if lost.volume in (one.detail or "")]
-    told.append(detail)
-    ends_whole(history)
-    return told
+    reported.append(detail)
+    heal_and_assert_healthy(history)
+    return reported
 
 
 def pods_lose_their_finalizers_and_are_deleted() -> None:
@@ -1232,11 +1232,11 @@ def pods_lose_their_finalizers_and_are_deleted() -> None:
     history.settle()
     for name in names(history)[:2]:
         history.delete_by_hand(name)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
 
 
-def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
+def a_candidate_pod_vanishes_before_its_exit_is_observed() -> list[str]:
     """The volume is not read while the candidate may run. The status explains how to confirm its termination."""
     history = opened(1, trusted=True)
     history.cluster.sticks += [PodState.PULLING]
@@ -1254,13 +1254,13 @@ def a_candidates_pod_is_gone_before_its_end_was_seen() -> list[str]:
         history.pass_time(10)
     assert history.status.reason == Reason.NOTHING_RECOVERED
     assert pod.record.name in history.status.message
-    told = [history.status.message]
+    reported = [history.status.message]
     assert "node.kubernetes.io/out-of-service" in history.status.next_step
-    ends_whole(history)
-    return told
+    heal_and_assert_healthy(history)
+    return reported
 
 
-def it_is_refused_to_end_the_losers() -> None:
+def deletion_of_losing_candidates_is_refused() -> None:
     """The status points to the policy that refuses the deletion, and not to the hosts."""
     history = opened()
     history.refused = frozenset({fx.DeletePod})
@@ -1270,10 +1270,10 @@ def it_is_refused_to_end_the_losers() -> None:
         history.pass_time(10)
     assert history.status.reason == Reason.LOSERS_REMAIN
     assert "a policy says no" in history.status.message
-    assert history.asks(ActionKind.REMOVE_OBSTACLE)
+    assert history.requires_action(ActionKind.REMOVE_OBSTACLE)
     assert history.status.obstacles[0].reason == ObstacleReason.FORBIDDEN
     assert "out-of-service" not in history.status.next_step
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def the_namespace_is_deleted_at_any_moment() -> None:
@@ -1295,11 +1295,11 @@ def the_namespace_is_deleted_at_any_moment() -> None:
         assert "get pvc" not in history.status.next_step, "no PVC can be created, so nobody is told to wait for one"
 
 
-def claims_are_deleted_whose_volumes_stay() -> None:
+def pvcs_of_retained_volumes_are_deleted() -> None:
     history = opened()
     history.delete_claims(*history.cluster.claims, retained=True)
     kill(history, *names(history)[:2])
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def a_claim_is_deleted_in_the_middle_of_a_recovery() -> None:
@@ -1308,11 +1308,11 @@ def a_claim_is_deleted_in_the_middle_of_a_recovery() -> None:
     reconcile_until(history, lambda: history.status.attempt is not None)
     history.delete_claims(*history.cluster.claims, retained=False)
     history.settle()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.cluster.destroyed == []
 
 
-def a_claim_of_the_name_with_nothing_of_ours_is_put_in_place() -> None:
+def pvc_is_replaced_by_an_unrelated_pvc() -> None:
     """The new PVC has a different volume and stays unused. The other volumes are sufficient."""
     history = opened()
     [name, *_] = sorted(history.cluster.claims)
@@ -1336,40 +1336,40 @@ def recovered_once() -> tuple[History, NetworkStatus]:
     history.settle()
     before = history.status
     kill(history, *names(history)[:2])
-    history.see_to_the_end()
-    assert history.is_whole(), (history.status.phase, history.status.message)
-    commits(history, 5)
+    history.run_to_completion()
+    assert history.is_healthy(), (history.status.phase, history.status.message)
+    assert_writes_commit(history, 5)
     history.settle()
     return history, before
 
 
-def an_old_status_is_put_back_and_a_recovery_started() -> None:
+def recovery_is_requested_from_a_stale_status() -> None:
     """The serving nodes are kept, and the decision for the old status is refused."""
     history, before = recovered_once()
     running = set(names(history))
-    history.put_back_this(before)
+    history.restore_status(before)
     history.start_recovery()
     history.reconcile()
     assert history.status.decisions[0].state is DecisionState.REFUSED, history.status.decisions[0].message
     assert history.status.service.recovery_count == 1
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert set(names(history)) == running
     assert history.status.counters.next_attempt > 2
 
 
-def an_old_status_is_put_back_when_all_have_ended() -> None:
+def stale_status_is_restored_after_all_nodes_exit() -> None:
     """The newest service on the volumes is recovered after an administrator's decision."""
     history, before = recovered_once()
     kill(history)
     history.pass_time(5)
-    history.put_back_this(before)
+    history.restore_status(before)
     history.start_recovery()
     history.reconcile()
     assert history.status.decisions[0].state is DecisionState.REFUSED
     history.settle()
     assert (history.status.reason, history.status.attempt) == ("StatusOutdated", None)
-    history.see_to_the_end(decides=True)
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     assert history.status.service.recovery_count == 2
     history.check_nothing_is_lost()
     history.check_is_settled()
@@ -1387,9 +1387,9 @@ def nodes_are_edited_out_of_the_status() -> None:
     )
     for fields in edits:
         history.edit_status(**fields)
-        ends_whole(history)
+        heal_and_assert_healthy(history)
         assert set(names(history)) == running, fields
-        commits(history)
+        assert_writes_commit(history)
 
 
 def check_status_edit_stops_no_node(network: History, **fields: object) -> None:
@@ -1401,33 +1401,33 @@ def check_status_edit_stops_no_node(network: History, **fields: object) -> None:
     network.reconcile()
     network.reconcile()
     primary.mute = False
-    ends_whole(network)
+    heal_and_assert_healthy(network)
     assert set(names(network)) == running, fields
 
 
-def an_adoption_that_is_over_is_put_back() -> None:
+def finished_adoption_is_restored_to_status() -> None:
     """During an adoption, the absence of a primary is enough to prove a quorum loss."""
     history = opened(trusted=True)
     kill(history)
     history.pass_time(5)
     history.lose_status()
     history.settle()
-    history.decide_as_told()
+    history.make_requested_decision()
     reconcile_until(history, lambda: history.status.adopted is not None)
     adopted = history.status.adopted
-    history.see_to_the_end(decides=True)
-    commits(history, 3)
+    history.run_to_completion(decides=True)
+    assert_writes_commit(history, 3)
     check_status_edit_stops_no_node(history, adopted=adopted)
 
 
-def a_start_that_is_over_is_put_back() -> None:
+def finished_start_decision_is_restored_to_status() -> None:
     """The Start decision is still recorded, but it may stop the nodes only once."""
     history = opened()
     history.start_recovery()
     reconcile_until(history, lambda: history.status.start is not None)
     start = history.status.start
-    history.see_to_the_end()
-    commits(history, 3)
+    history.run_to_completion()
+    assert_writes_commit(history, 3)
     check_status_edit_stops_no_node(history, start=start)
     check_status_edit_stops_no_node(history, start=start, history=[])
 
@@ -1442,7 +1442,7 @@ def a_node_is_given_another_id() -> None:
         assert history.status.nodes[0].node_id == first.node_id
 
 
-def a_configuration_of_before_is_put_back_and_all_end() -> None:
+def stale_configuration_is_restored_and_all_nodes_exit() -> None:
     """None of the old configuration's nodes has a record, so no termination could prove the quorum loss."""
     for configuration in (None, "empty"):
         history, before = recovered_once()
@@ -1452,8 +1452,8 @@ def a_configuration_of_before_is_put_back_and_all_end() -> None:
         kill(history)
         history.settle()
         assert (history.status.phase, history.status.reason) == (Phase.BLOCKED, "StatusOutdated")
-        history.see_to_the_end(decides=True)
-        assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+        history.run_to_completion(decides=True)
+        assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
         history.check_nothing_is_lost()
 
 
@@ -1461,12 +1461,12 @@ def candidates_are_edited_out_of_an_attempt() -> None:
     """The operator needs the winning candidate's record to locate the ledger after the service opens."""
     history = opened()
     kill(history, *names(history)[:2])
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     attempt = history.status.attempt
     assert attempt is not None
     history.edit_status(attempt=attempt.model_copy(update={"candidates": []}))
-    history.see_to_the_end(decides=True)
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     history.check_nothing_is_lost()
 
 
@@ -1477,13 +1477,13 @@ def kubelets_register_their_machines_again() -> None:
     silent = [pod for pod in history.processes() if pod.name != running[-1]]
     for pod in silent:
         assert pod.machine is not None
-        history.cluster.lose_sight(pod.machine)
-        history.cluster.give_up(pod.machine, deleted=True, lingers=True)
-        history.cluster.take_back(pod.machine)
+        history.cluster.disconnect_host(pod.machine)
+        history.cluster.declare_host_lost(pod.machine, deleted=True, lingers=True)
+        history.cluster.readmit_host(pod.machine)
         history.cluster.machines[pod.machine].cut = False
     history.settle()
     assert history.status.attempt is None
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert names(history) == running
 
 
@@ -1492,28 +1492,28 @@ def a_late_pod_is_no_sign_of_an_old_status() -> None:
     history = opened()
     kill(history, *names(history)[:2])
     history.reconcile(stop_after=0)
-    history.see_to_the_end()
-    history.do_late()
+    history.run_to_completion()
+    history.apply_delayed_effects()
     history.pass_time(5)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def a_new_node_lags_while_nodes_are_replaced() -> None:
     """No other node is replaced until the new node has caught up."""
     history = opened()
     history.correct_image(IMAGES[1])
-    reconcile_until(history, lambda: history.asks(ActionKind.TRUST_OR_REMOVE_NODES))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.TRUST_OR_REMOVE_NODES))
     [newcomer] = [pod for pod in history.processes() if pod.image == IMAGES[1]]
     leader, process = history.leader(), history.process(newcomer.name)
     assert leader is not None
     process.gets = len(leader.log) + 1  # It receives the entry that trusts it, and no later entries.
     for _ in range(40):
         history.trust_and_remove()
-        commits(history)
+        assert_writes_commit(history)
         history.reconcile()
     assert len([pod for pod in history.processes() if pod.image == IMAGES[1]]) == 1
     process.gets = 10**6
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert {pod.image for pod in history.processes()} == {IMAGES[1]}
 
 
@@ -1524,92 +1524,92 @@ ALL: tuple[Scenario, ...] = (
     pods_that_hold_ledgers_lose_their_labels,
     the_namespace_is_deleted_at_any_moment,
     pods_lose_their_finalizers_and_are_deleted,
-    a_candidates_pod_is_gone_before_its_end_was_seen,
-    it_is_refused_to_end_the_losers,
+    a_candidate_pod_vanishes_before_its_exit_is_observed,
+    deletion_of_losing_candidates_is_refused,
     a_volume_is_deleted_by_force_and_all_nodes_die,
-    claims_are_deleted_whose_volumes_stay,
+    pvcs_of_retained_volumes_are_deleted,
     a_claim_is_deleted_in_the_middle_of_a_recovery,
-    a_claim_of_the_name_with_nothing_of_ours_is_put_in_place,
-    an_old_status_is_put_back_and_a_recovery_started,
-    an_old_status_is_put_back_when_all_have_ended,
+    pvc_is_replaced_by_an_unrelated_pvc,
+    recovery_is_requested_from_a_stale_status,
+    stale_status_is_restored_after_all_nodes_exit,
     nodes_are_edited_out_of_the_status,
-    an_adoption_that_is_over_is_put_back,
-    a_start_that_is_over_is_put_back,
+    finished_adoption_is_restored_to_status,
+    finished_start_decision_is_restored_to_status,
     a_node_is_given_another_id,
-    a_configuration_of_before_is_put_back_and_all_end,
+    stale_configuration_is_restored_and_all_nodes_exit,
     candidates_are_edited_out_of_an_attempt,
     kubelets_register_their_machines_again,
     a_late_pod_is_no_sign_of_an_old_status,
     a_service_comes_back_before_anything_was_fenced,
-    a_node_comes_back_before_its_volumes_candidate_was_made,
+    node_returns_before_its_candidate_is_created,
     there_are_two_services,
-    a_person_goes_on_with_the_recovered_one,
-    the_status_is_lost_while_all_is_well,
+    administrator_keeps_the_recovered_service,
+    status_of_healthy_network_is_lost,
     the_status_is_lost_after_a_pod_has_gone,
     the_status_is_lost_before_anything_was_recovered,
     the_status_is_lost_while_members_are_awaited,
-    the_status_is_lost_and_members_do_not_come,
-    the_status_is_lost_and_then_all_that_was_opened_since,
+    status_is_lost_and_members_never_vote,
+    status_and_then_recovered_service_are_lost,
     a_majority_is_killed,
     kubelets_are_cut_off,
-    everybody_is_silent,
+    all_nodes_are_unresponsive,
     the_operator_is_cut_off,
-    one_is_recovered_twice,
+    service_is_recovered_twice,
     a_candidate_hangs,
-    a_volume_is_of_an_earlier_service,
-    damage_hides_what_was_committed,
-    a_primary_appends_in_vain,
-    joiners_go_on_before_their_trust_was_seen_committed,
+    volume_holds_an_earlier_service,
+    damage_hides_committed_entries,
+    primary_appends_entries_that_never_commit,
+    joiners_commit_before_their_trust_is_observed,
     a_primary_trusts_a_joiner_as_it_is_cut_off,
-    the_others_elect_one_that_commits_nothing,
+    backups_elect_a_primary_that_commits_nothing,
     a_survivor_cannot_be_fenced,
     a_survivor_that_is_needed_cannot_be_fenced,
-    it_counts_another_recovery,
-    it_names_another_service_before_it,
-    it_claims_more_than_its_ledger_holds,
-    the_configuration_grew_unseen,
-    only_the_one_that_lags_is_left,
-    the_ends_of_all_disks_are_lost,
-    the_ends_of_all_disks_are_lost_unseen,
-    the_ends_of_all_disks_are_lost_and_nobody_says_so,
-    an_approval_is_of_what_was_shown,
+    candidate_reports_wrong_recovery_count,
+    candidate_reports_wrong_previous_service,
+    candidate_reports_txid_beyond_its_ledger,
+    configuration_grows_while_operator_is_down,
+    only_a_lagging_ledger_remains,
+    power_cut_loses_observed_commits,
+    power_cut_loses_unobserved_commits,
+    power_cut_shows_only_in_boot_ids,
+    approval_covers_only_the_reported_loss,
     a_joiner_lags_behind,
-    all_have_joined_when_members_are_asked,
+    all_nodes_join_before_members_are_awaited,
     a_joiner_dies_while_the_ledger_is_read,
     the_winner_cannot_read_its_private_ledger,
     a_ledger_does_not_decrypt,
-    nobody_can_read_the_private_ledger,
-    members_open_it_unasked_and_it_is_lost,
+    no_node_can_read_the_private_ledger,
+    service_is_opened_early_and_lost,
     an_impostor_answers,
     members_are_slow,
-    a_long_ledger_has_rotted_where_ccf_does_not_read,
+    ledger_is_corrupt_where_ccf_does_not_read,
     comparers_are_refused,
-    a_candidate_that_could_be_no_better_hangs,
-    those_that_have_all_recover_last,
+    candidate_that_cannot_win_hangs,
+    complete_ledgers_recover_last,
     an_opening_is_seen_before_it_commits,
     the_winner_dies_among_its_joiners,
-    opened_and_lost_while_nobody_looked,
-    opened_by_two_that_die_while_the_others_cannot_go_on,
-    the_winner_dies_before_anybody_was_asked,
+    service_is_opened_and_lost_while_operator_is_down,
+    service_is_opened_and_lost_while_joiners_are_partitioned,
+    winner_dies_before_members_are_awaited,
     joiners_get_no_snapshot_before_members_are_asked,
     joiners_get_no_snapshot_and_members_are_asked,
     the_winners_disk_fills_before_its_joiners_have_received_anything,
     every_disk_fills_after_the_choice,
-    a_retired_node_is_not_hurried,
+    retired_node_is_not_stopped_early,
     a_drill,
     a_drill_whose_operator_dies_at_every_effect,
-    a_drill_that_is_cut_off,
-    what_hangs_is_given_up,
-    it_is_deleted_and_applied_again,
-    it_is_deleted_in_the_middle_of_a_recovery,
-    pods_of_a_recovery_never_become,
-    what_keeps_a_candidate_is_mended_after_it_was_given_up,
+    drill_with_disconnected_kubelets,
+    administrator_stops_hung_nodes,
+    network_is_deleted_and_reapplied,
+    network_is_deleted_during_recovery,
+    recovery_pods_never_start,
+    stuck_candidate_is_unblocked_after_its_deadline,
     candidates_get_too_little_memory,
-    a_candidate_is_rejected_that_runs_on,
+    rejected_candidate_keeps_running,
     candidates_are_evicted_before_they_start,
-    a_corrected_spec_is_taken_up_by_what_never_started,
-    a_joiner_whose_pod_is_refused_is_not_made_from_another_spec,
-    the_first_nodes_never_become,
-    a_winner_is_rejected_and_its_end_is_never_reported,
-    a_node_is_rejected_that_runs_on,
+    unstarted_pods_get_the_corrected_spec,
+    refused_joiner_is_not_created_from_a_changed_spec,
+    first_nodes_never_start,
+    exit_of_rejected_winner_is_never_reported,
+    rejected_node_keeps_running,
 )

@@ -12,10 +12,10 @@ from ccf_operator.domain.obstacles.tracking import KEPT
 from ccf_operator.domain.presentation.reasons import MEANINGS
 from unit.simulation.kubernetes_model import Violation
 
-_ENDS = ("kubectl taint", "delete pod", "delete ccf", "out-of-service", '"Start"')
+_STOP_COMMANDS = ("kubectl taint", "delete pod", "delete ccf", "out-of-service", '"Start"')
 """Commands that stop a node. An operator that is isolated must not advise them."""
-_ENDING = (ActionKind.END_NODES, ActionKind.RELEASE_MACHINES, ActionKind.RECREATE_NETWORK)
-_OF_MEMBERS = (
+_STOP_ACTIONS = (ActionKind.END_NODES, ActionKind.RELEASE_MACHINES, ActionKind.RECREATE_NETWORK)
+_MEMBER_ACTIONS = (
     ActionKind.OPEN_SERVICE,
     ActionKind.ACCEPT_SERVICE,
     ActionKind.SUBMIT_SHARES,
@@ -31,26 +31,26 @@ def assert_status_is_actionable(status: NetworkStatus) -> None:
     The machine-readable fields must agree with the text.
     """
     assert (status.phase, status.reason) in _DOCUMENTED
-    said = {condition.type: condition.status for condition in status.conditions}
-    assert not said["Reconciling"] == said["Stalled"] == "True"
-    assert said["Stalled"] == "False" or status.next_step
+    reported = {condition.type: condition.status for condition in status.conditions}
+    assert not reported["Reconciling"] == reported["Stalled"] == "True"
+    assert reported["Stalled"] == "False" or status.next_step
     required = status.required_action
     assert required is None or status.next_step
     if required is not None and required.kind is not ActionKind.TRUST_OR_REMOVE_NODES:  # Either actor can do this.
-        assert (required.actor is Actor.MEMBERS) == (required.kind in _OF_MEMBERS), required
+        assert (required.actor is Actor.MEMBERS) == (required.kind in _MEMBER_ACTIONS), required
     if required is not None and required.kind is ActionKind.DECIDE:
         assert required.command is not None
         assert required.command in status.next_step
     if status.reason == Reason.OPERATOR_ISOLATED:
-        assert required is None or required.kind not in _ENDING, required
-        assert not any(words in status.next_step for words in _ENDS), status.next_step
+        assert required is None or required.kind not in _STOP_ACTIONS, required
+        assert not any(words in status.next_step for words in _STOP_COMMANDS), status.next_step
 
 
 def assert_refusals_are_reported(observation: Observation, status: NetworkStatus) -> None:
     """Check that each API server refusal is reported with its reason, and that no volume is abandoned because of it."""
-    told = {(one.object, one.reason) for one in status.obstacles}
+    reported = {(one.object, one.reason) for one in status.obstacles}
     for one in observation.refusals:
-        if len(status.obstacles) < KEPT and (one.about, one.reason) not in told:
+        if len(status.obstacles) < KEPT and (one.about, one.reason) not in reported:
             raise Violation(f"{one.about} is refused, and nobody is told")
     # If the pod exists, the node is waiting for a host, even if another request for it is refused.
     refused = {

@@ -12,7 +12,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from unit.simulation.history import History
-from unit.simulation.scenarios import asked, awaiting_members, check_whole, chosen, kill, opened, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    awaiting_members,
+    has_winner,
+    is_awaiting_members,
+    kill,
+    opened,
+    reconcile_until,
+)
 from unit.simulation.search import SEARCH
 
 
@@ -29,13 +37,13 @@ def the_winner_is_killed(history: History) -> None:
 
 def a_winner_is_killed_as_it_is_chosen(history: History) -> None:
     kill(history)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     the_winner_is_killed(history)
 
 
 def the_recovered_service_is_lost(history: History) -> None:
     kill(history)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
     history.accept()
     history.submit_shares()
     history.pass_time(1)
@@ -43,11 +51,11 @@ def the_recovered_service_is_lost(history: History) -> None:
     kill(history)
 
 
-def one_is_replaced(history: History) -> None:
+def one_node_is_killed(history: History) -> None:
     kill(history, history.processes()[0].name)
 
 
-def it_is_deleted_and_applied_again(history: History) -> None:
+def network_is_deleted_and_reapplied(history: History) -> None:
     history.delete_and_apply()
 
 
@@ -68,7 +76,7 @@ def the_winner_is_killed_while_the_ledger_is_read(history: History) -> None:
     the_winner_is_killed(history)
 
 
-def the_opening_is_lost_with_the_winner(history: History) -> None:
+def the_winner_is_killed_before_the_opening_commits(history: History) -> None:
     history.accept()
     history.submit_shares(commit=False)
     the_winner_is_killed(history)
@@ -88,8 +96,8 @@ class Case:
         return f"{self.start.__name__}-{self.course.__name__}"
 
     def check_end(self, history: History) -> None:
-        history.see_to_the_end(decides=True)
-        check_whole(history)
+        history.run_to_completion(decides=True)
+        assert_healthy_without_loss(history)
         assert history.status.recoveries == self.recoveries
         assert self.attempts in (None, len(history.status.history))
         if (self.start, self.course) == (opened, a_majority_is_killed):
@@ -100,13 +108,13 @@ CASES = [
     Case(opened, a_majority_is_killed, recoveries=1, attempts=1),
     Case(opened, a_winner_is_killed_as_it_is_chosen, recoveries=1, attempts=None),
     Case(opened, the_recovered_service_is_lost, recoveries=2, attempts=None),
-    Case(opened, one_is_replaced, recoveries=0, attempts=0),
-    Case(opened, it_is_deleted_and_applied_again, recoveries=1, attempts=1),
+    Case(opened, one_node_is_killed, recoveries=0, attempts=0),
+    Case(opened, network_is_deleted_and_reapplied, recoveries=1, attempts=1),
     Case(opened, the_status_is_lost, recoveries=1, attempts=1),
     Case(awaiting_members, the_winner_is_killed, recoveries=1, attempts=1),
     Case(awaiting_members, the_winner_is_killed_after_the_vote, recoveries=1, attempts=1),
     Case(awaiting_members, the_winner_is_killed_while_the_ledger_is_read, recoveries=1, attempts=1),
-    Case(awaiting_members, the_opening_is_lost_with_the_winner, recoveries=1, attempts=2),
+    Case(awaiting_members, the_winner_is_killed_before_the_opening_commits, recoveries=1, attempts=2),
     # The second attempt finds that the first had not been opened.
     Case(awaiting_members, a_majority_is_killed, recoveries=1, attempts=3),
 ]
@@ -119,10 +127,10 @@ def test_network_recovers_after_an_operator_crash_at_any_effect(case: Case) -> N
     start = case.start()
     for number in count():
         history = copy.deepcopy(start)
-        history.dies_after, history.leaves_late = number, number % 2 == 1
+        history.crashes_after, history.delays_pending_effects = number, number % 2 == 1
         case.course(history)
         case.check_end(history)
-        if history.dies_after is not None:
+        if history.crashes_after is not None:
             break
     assert number > (10 if case.start is opened else 3), "so many effects have an end of the operator after them"
 
@@ -130,10 +138,10 @@ def test_network_recovers_after_an_operator_crash_at_any_effect(case: Case) -> N
 @settings(SEARCH, max_examples=SEARCH.max_examples // 5 + 1)
 @given(st.sampled_from(CASES), st.lists(st.integers(0, 4), min_size=2, max_size=25), st.booleans())
 def test_network_recovers_after_repeated_operator_crashes(
-    case: Case, effects_done: list[int], leaves_late: bool
+    case: Case, effects_done: list[int], delays_pending_effects: bool
 ) -> None:
     history = case.start()
-    history.leaves_late = leaves_late
+    history.delays_pending_effects = delays_pending_effects
     case.course(history)
     for done in effects_done:
         history.reconcile(stop_after=done)

@@ -6,7 +6,7 @@ from copy import deepcopy
 
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.draft import Draft
-from unit.simulation.events import event_sequence, happen
+from unit.simulation.events import apply_events, event_sequence
 from unit.simulation.scenarios import opened
 
 
@@ -19,7 +19,7 @@ def test_decide_does_not_change_its_observation(monkeypatch):
 
     monkeypatch.setattr(Draft, "of", remember)
     history = opened(1, trusted=True)
-    happen(history, event_sequence("kill", *["nodes", "pass"] * 6))
+    apply_events(history, event_sequence("kill", *["nodes", "pass"] * 6))
     assert history.status.phase is Phase.AWAITING_MEMBERS
     assert seen
     for observation, before in seen:

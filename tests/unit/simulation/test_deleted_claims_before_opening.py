@@ -21,8 +21,8 @@ def _opened_unseen(nodes):
 
 
 def _check_is_recovered(history, service):
-    history.see_to_the_end(decides=True)
-    assert history.is_whole(), (history.status.reason, history.status.next_step)
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), (history.status.reason, history.status.next_step)
     assert history.cluster.destroyed == []
     assert history.status.service.first_public_key == service
     assert history.committed
@@ -56,5 +56,5 @@ def test_recreating_the_network_is_not_advised_while_the_pvc_cannot_be_recreated
         history.settle()
         history.pass_time(130)
     assert not history.cluster.claims
-    assert history.asks(ActionKind.REMOVE_OBSTACLE)
+    assert history.requires_action(ActionKind.REMOVE_OBSTACLE)
     _check_is_recovered(history, service)

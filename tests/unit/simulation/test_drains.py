@@ -9,7 +9,7 @@ import pytest
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.kubernetes_model import CRASHING_IMAGE
 from unit.simulation.platform_events import BROKEN_IMAGE
-from unit.simulation.scenarios import commits, ends_whole, names
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, names
 
 
 def trusted_and_alive(history: GovernedHistory) -> int:
@@ -35,7 +35,7 @@ def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
                 history.evict(pod.name)
         history.pass_time(5)
         history.reconcile()
-        commits(history)
+        assert_writes_commit(history)
         assert trusted_and_alive(history) >= least
     raise AssertionError(history.status.message)
 
@@ -48,7 +48,7 @@ def test_draining_each_host_in_turn_never_reduces_the_number_of_nodes(nodes: int
         assert machine is not None
         drain(history, machine, least=nodes)
         history.cluster.machines[machine].cordoned = False
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert not before & set(names(history))
     assert history.status.recoveries == 0
 
@@ -65,7 +65,7 @@ def test_only_one_node_is_evicted_after_a_delay_when_all_hosts_are_cordoned() ->
         history.reconcile()
 
     history.heal()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 

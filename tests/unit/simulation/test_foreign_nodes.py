@@ -14,7 +14,7 @@ from unit.simulation import governed, scenarios
 from unit.simulation.ccf_model import Generation, Process, service_of
 from unit.simulation.history import History
 from unit.simulation.running_service import backups, primary, wait
-from unit.simulation.scenarios import commits, ends_whole, kill, names
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
 
 with_and_without_operator_member = pytest.mark.parametrize(
     "opened", [governed.opened, scenarios.opened], ids=["operator member", "members only"]
@@ -56,7 +56,7 @@ def assert_trusted(history: History, own: int, foreign: Process) -> None:
     assert len(names(history)) == own
     assert primary(history).nodes() == {foreign.node_id, *(history.process(name).node_id for name in names(history))}
     assert foreign.node_id in history.status.message
-    commits(history)
+    assert_writes_commit(history)
 
 
 @with_and_without_operator_member
@@ -68,7 +68,7 @@ def test_a_healthy_foreign_node_is_reported_and_nothing_is_removed(opened) -> No
     assert_trusted(history, 3, foreign)
     assert names(history) == before
     assert history.status.quorum.verdict is Verdict.HEALTHY
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @with_and_without_operator_member
@@ -89,7 +89,7 @@ def test_scaling_counts_only_the_networks_own_nodes(opened, nodes: int) -> None:
     foreign = join_by_hand(history)
     scale_to(history, nodes)
     assert_trusted(history, nodes, foreign)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @with_and_without_operator_member
@@ -100,7 +100,7 @@ def test_scaling_down_keeps_a_quorum_without_an_unresponsive_foreign_node(opened
     scale_to(history, 1)
     assert_trusted(history, 2, foreign)
     remove_by_hand(history, foreign)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @with_and_without_operator_member
@@ -121,7 +121,7 @@ def test_a_rollout_names_the_foreign_node_that_it_waits_for(wording) -> None:
     assert names(history) == before
     assert (history.status.rollout.phase, history.status.rollout.message) == (RolloutPhase.WAITING, wording)
     remove_by_hand(history, foreign)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert not set(before) & set(names(history))
 
 
@@ -153,7 +153,7 @@ def test_the_service_is_recovered_once_half_of_all_nodes_have_terminated() -> No
     history = governed.opened()
     foreign = join_by_hand(history)
     kill(history, *names(history)[:2])
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
     assert foreign.node_id not in history.status.message
 
@@ -167,6 +167,6 @@ def test_an_own_node_whose_record_was_lost_is_still_removed() -> None:
     history.status = history.status.model_copy(
         update={"nodes": [r for r in history.status.nodes if r.name != lost.pod]}
     )
-    history.must.forget_status(history.status)
+    history.invariants.forget_status(history.status)
     scale_to(history, 4)
     assert_trusted(history, 4, foreign)

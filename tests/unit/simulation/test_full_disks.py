@@ -8,7 +8,7 @@ from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.obstacle_status import ObstacleReason
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGE
-from unit.simulation.scenarios import ends_whole, kill, opened, reconcile_until
+from unit.simulation.scenarios import heal_and_assert_healthy, kill, opened, reconcile_until
 
 
 def results(history: History) -> set[CandidateResult | None]:
@@ -42,7 +42,7 @@ def test_volumes_that_fill_under_candidates_are_reported_and_then_recovered() ->
     reconcile_until(history, lambda: reported(history, ObstacleReason.VOLUME_TOO_FULL) == set(history.cluster.claims))
     assert results(history) == {CandidateResult.UNREACHABLE}
     drain(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @pytest.mark.parametrize("times", [1, 2])
@@ -52,7 +52,7 @@ def test_space_that_is_freed_before_the_measurement_does_not_make_a_ledger_damag
     for _ in range(times):
         fill_under_running_candidates(history)
         drain(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_candidates_that_keep_aborting_with_free_space_are_not_retried_forever() -> None:
@@ -61,7 +61,7 @@ def test_candidates_that_keep_aborting_with_free_space_are_not_retried_forever()
     kill(history)
     reconcile_until(history, lambda: results(history) == {CandidateResult.DAMAGED})
     generations = [len(claim.claimed) for claim in history.cluster.claims.values()]
-    history.see_to_the_end()
+    history.run_to_completion()
     assert [len(claim.claimed) for claim in history.cluster.claims.values()] == generations == [4, 4, 4]
 
 
@@ -81,4 +81,4 @@ def test_the_volume_of_a_serving_node_that_aborts_is_measured(still_full: bool) 
     history.reconcile()
     assert reported(history, ObstacleReason.VOLUME_FULL) == ({volume} if still_full else set())
     drain(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)

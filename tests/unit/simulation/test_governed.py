@@ -12,10 +12,10 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.governance import proposals
 from ccf_operator.domain.membership import reconfiguration
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange
-from unit.simulation.events import HARMLESS, Event, event_sequence, events, happen
+from unit.simulation.events import HARMLESS, Event, apply_events, event_sequence, events
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import Violation
-from unit.simulation.scenarios import ends_whole, kill, names
+from unit.simulation.scenarios import heal_and_assert_healthy, kill, names
 from unit.simulation.search import SEARCH
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
@@ -36,28 +36,28 @@ def test_failed_node_is_replaced_despite_repeated_operator_crashes() -> None:
         history.reconcile()
     assert victim not in names(history)
     assert history.status.recoveries == 0
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_two_failed_nodes_of_five_are_replaced_without_a_recovery() -> None:
     history = opened(5)
     kill(history, *names(history)[-2:])
     reconcile_repeatedly(history)
-    assert history.is_whole()
+    assert history.is_healthy()
     assert history.status.recoveries == 0
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_replacement_needs_one_vote_when_the_constitution_requires_votes() -> None:
     history = opened(alone=False)
     kill(history, names(history)[-1])
     reconcile_repeatedly(history)
-    assert history.asks(ActionKind.VOTE_ON_PROPOSAL)
+    assert history.requires_action(ActionKind.VOTE_ON_PROPOSAL)
     history.trust_and_remove()
     reconcile_repeatedly(history)
-    assert history.is_whole()
+    assert history.is_healthy()
     assert not history.consortium.open
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 4, 5])
@@ -66,15 +66,15 @@ def test_the_number_of_nodes_follows_the_spec(nodes: int) -> None:
     history.spec = history.spec.model_copy(update={"nodes": nodes})
     history.generation += 1
     reconcile_repeatedly(history, 80)
-    assert history.is_whole(), (history.status.phase, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.message)
     assert len(names(history)) == nodes
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_recovered_service_is_opened_with_one_operator_proposal() -> None:
     history = opened()
     kill(history, *names(history)[:2])
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
     assert history.consortium.made == 1
 
@@ -114,11 +114,11 @@ def test_recovered_service_is_opened_with_one_operator_proposal() -> None:
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4, 5]), alone=st.booleans())
 def test_network_becomes_healthy_after_random_faults(sequence: list[Event], nodes: int, alone: bool) -> None:
     history = opened(nodes, alone=alone)
-    happen(history, sequence)
-    history.see_to_the_end()
+    apply_events(history, sequence)
+    history.run_to_completion()
     if history.needs_approval():
-        history.see_to_the_end(decides=True)
-    ends_whole(history)
+        history.run_to_completion(decides=True)
+    heal_and_assert_healthy(history)
 
 
 def _one_of_three_lags(*, seconds: float) -> GovernedHistory:

@@ -14,22 +14,22 @@ from ccf_operator.api.spec import SnapshotBefore
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.effects import CompareLedger
 from unit.simulation.events import (
-    HAPPENS,
+    EVENT_HANDLERS,
     HARMLESS,
+    IN_USE_DELETIONS,
     LOSSY,
-    MISLED,
-    PUT_BACK,
-    TAKEN_AWAY,
-    UNDECIDED,
+    STATUS_EDITS,
+    STATUS_FAULTS,
+    WITHOUT_DECISIONS,
     Event,
+    apply_events,
     event_sequence,
     events,
-    happen,
 )
 from unit.simulation.history import History
-from unit.simulation.invariants import is_left
+from unit.simulation.invariants import has_node_or_ledger
 from unit.simulation.platform_events import PLATFORM
-from unit.simulation.scenarios import check_whole, opened
+from unit.simulation.scenarios import assert_healthy_without_loss, opened
 from unit.simulation.search import SEARCH
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
@@ -52,8 +52,8 @@ def test_network_recovers_from_harmless_faults_without_data_loss(sequence: list[
 @pytest.mark.parametrize("back", range(3), ids=["still given up", "taken back", "with its kubelet"])
 def test_network_recovers_when_a_candidate_declared_lost_returns_while_awaiting_members(said: int, back: int) -> None:
     history = opened(2, trusted=True)
-    happen(history, event_sequence("pass", "pass", "kill", "nodes", "pass", "pass", "pass"))
-    happen(history, event_sequence(("believed gone", 1, said), ("pass", 1, 0)))
+    apply_events(history, event_sequence("pass", "pass", "kill", "nodes", "pass", "pass", "pass"))
+    apply_events(history, event_sequence(("believed gone", 1, said), ("pass", 1, 0)))
     assert history.status.phase is Phase.AWAITING_MEMBERS
     _check_that_it_recovers(history, event_sequence(("came back", 0, back), ("pass", 1, 0), ("pass", 1, 0)))
 
@@ -90,11 +90,11 @@ def test_network_recovers_whether_comparers_run_or_are_refused(sequence: list[Ev
 
 
 def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
-    happen(history, sequence)
-    history.see_to_the_end()
+    apply_events(history, sequence)
+    history.run_to_completion()
     if history.needs_approval():
-        history.see_to_the_end(decides=True)
-    check_whole(history)
+        history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
 
 
 @SEARCH
@@ -112,18 +112,18 @@ def _check_that_it_recovers(history: History, sequence: list[Event]) -> None:
     nodes=1,
 )
 @example(sequence=event_sequence("stuck", ("nodes", 0, 2), "pass", ("reject", 1, 0), "torn pass"), nodes=1)
-@given(sequence=events(*UNDECIDED), nodes=st.sampled_from([1, 3, 3]))
+@given(sequence=events(*WITHOUT_DECISIONS), nodes=st.sampled_from([1, 3, 3]))
 def test_network_recovers_or_blocks_with_a_next_step_when_data_may_be_lost(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
-    happen(history, sequence)
-    history.see_to_the_end()
+    apply_events(history, sequence)
+    history.run_to_completion()
     waits = history.status.phase is Phase.BLOCKED or _lost_termination_proof(history, sequence)
     if waits:
         powered_off = any(event.kind in ("power", "torn pass", "believed gone", "reject", *LOSSY) for event in sequence)
         assert powered_off, (history.status.reason, history.status.message)
         assert history.status.next_step
     else:
-        assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+        assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
         history.check_nothing_is_lost()
     history.check_is_settled()
 
@@ -169,29 +169,29 @@ def test_network_recovers_or_blocks_with_a_next_step_when_data_may_be_lost(seque
     ),
     nodes=1,
 )
-@given(sequence=events(*HAPPENS), nodes=st.sampled_from([1, 3, 3]))
+@given(sequence=events(*EVENT_HANDLERS), nodes=st.sampled_from([1, 3, 3]))
 def test_administrator_decisions_lose_only_the_reported_data(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
     service = history.status.service.public_key
-    happen(history, sequence)
-    history.see_to_the_end(decides=True)
+    apply_events(history, sequence)
+    history.run_to_completion(decides=True)
     nothing_is_left = not history.cluster.claims and bool(history.status.next_step)
     if any(
-        event.kind in ("lose claim", *TAKEN_AWAY) for event in sequence
+        event.kind in ("lose claim", *IN_USE_DELETIONS) for event in sequence
     ):  # The advice to start again is correct only if no ledger remains.
-        nothing_is_left |= not is_left(history, str(service))
+        nothing_is_left |= not has_node_or_ledger(history, str(service))
     if history.status.reason not in ("NothingRecovered", "StartFailed", "LostBeforeOpen") and not nothing_is_left:
-        assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+        assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
         history.check_nothing_is_lost()
     history.check_is_settled()
 
 
 @SEARCH
-@given(sequence=events(*PUT_BACK, *PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time"))
+@given(sequence=events(*STATUS_EDITS, *PLATFORM, "pass", "passes", "write", "kill", "accept", "shares", "time"))
 def test_old_or_edited_status_ends_without_data_loss_or_with_a_next_step(sequence: list[Event]) -> None:
     history = opened(3)
-    happen(history, sequence)
-    history.see_to_the_end(decides=True)
+    apply_events(history, sequence)
+    history.run_to_completion(decides=True)
     if history.status.phase is Phase.RUNNING:
         history.check_nothing_is_lost()
     else:
@@ -202,14 +202,14 @@ def test_old_or_edited_status_ends_without_data_loss_or_with_a_next_step(sequenc
 def test_status_advises_deleting_a_joiner_without_a_target_when_other_nodes_may_have_run_unseen(unseen: int) -> None:
     history = opened(1)
     rejected = [("reject", 1, 0)] * unseen
-    happen(history, event_sequence(*["stuck"] * unseen, ("nodes", 0, 1 + unseen), "pass", *rejected, "torn pass"))
+    apply_events(history, event_sequence(*["stuck"] * unseen, ("nodes", 0, 1 + unseen), "pass", *rejected, "torn pass"))
     history.settle()
     history.pass_time(130)
     history.settle()
     assert history.status.required_action is not None
     assert history.status.required_action.command == f"kubectl -n default delete pod bank-0f1e2-{1 + unseen}"
-    history.see_to_the_end(decides=True)
-    check_whole(history)
+    history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
 
 
 HOLDING = tuple(kind for kind in PLATFORM if kind != "take finalizer")
@@ -217,11 +217,15 @@ HOLDING = tuple(kind for kind in PLATFORM if kind != "take finalizer")
 
 
 @SEARCH
-@given(sequence=events(*TAKEN_AWAY, *HOLDING, "pass", "passes", "write", "kill", "accept", "shares", "time", "decide"))
+@given(
+    sequence=events(
+        *IN_USE_DELETIONS, *HOLDING, "pass", "passes", "write", "kill", "accept", "shares", "time", "decide"
+    )
+)
 def test_deleting_pvcs_in_use_destroys_no_ledger(sequence: list[Event]) -> None:
     history = opened(3)
-    happen(history, sequence)
-    history.see_to_the_end(decides=True)
+    apply_events(history, sequence)
+    history.run_to_completion(decides=True)
     assert history.cluster.destroyed == []
     if history.status.phase is Phase.RUNNING:
         history.check_nothing_is_lost()
@@ -384,12 +388,12 @@ def test_deleting_pvcs_in_use_destroys_no_ledger(sequence: list[Event]) -> None:
 )
 def test_regression_history_ends_healthy_or_with_a_next_step(nodes: int, sequence: list[tuple[str, int, int]]) -> None:
     history = opened(nodes)
-    happen(history, [Event(*it) for it in sequence])
-    history.see_to_the_end(decides=True)
+    apply_events(history, [Event(*it) for it in sequence])
+    history.run_to_completion(decides=True)
     if history.cluster.claims:
-        assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+        assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
         history.check_nothing_is_lost()
-    assert history.is_whole() or history.status.next_step
+    assert history.is_healthy() or history.status.next_step
     history.check_is_settled()
 
 
@@ -422,13 +426,13 @@ def test_regression_history_ends_healthy_or_with_a_next_step(nodes: int, sequenc
 )
 def test_network_recovers_from_platform_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes, trusted=True)
-    happen(history, sequence)
-    history.see_to_the_end()
+    apply_events(history, sequence)
+    history.run_to_completion()
     if history.needs_approval():
-        history.see_to_the_end(decides=True)
-    check_whole(history)
+        history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
 
 
 def _lost_termination_proof(history: History, sequence: list[Event]) -> bool:
     """Return whether proof of termination was lost with the status, so that the recovery needs a manual start."""
-    return history.status.reason == "QuorumSuspected" and any(event.kind in MISLED for event in sequence)
+    return history.status.reason == "QuorumSuspected" and any(event.kind in STATUS_FAULTS for event in sequence)

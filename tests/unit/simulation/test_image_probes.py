@@ -8,15 +8,21 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import CCFStatus, Phase
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.scenarios import check_whole, ends_whole, kill, opened, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    heal_and_assert_healthy,
+    kill,
+    opened,
+    reconcile_until,
+)
 
 
 def open_and_check(history: History) -> None:
     """Open the network. Check that its nodes use the image's CCF version and that no probe pod remains."""
     history.settle()
     history.open()
-    history.see_to_the_end()
-    check_whole(history)
+    history.run_to_completion()
+    assert_healthy_without_loss(history)
     assert {record.image_version for record in history.status.nodes} == {"7.0.0-dev5"}
     assert history.status.ccf == CCFStatus(version="7.0.0-dev5")
     assert [(one.image, one.version) for one in history.status.images] == [("ccf:7", "7.0.0-dev5")]
@@ -54,9 +60,9 @@ def test_deleted_probe_pod_is_recreated() -> None:
 def test_network_is_created_after_an_operator_crash_at_any_effect() -> None:
     for number in count():
         history = History(ccfVersion=None)
-        history.dies_after, history.leaves_late = number, number % 2 == 1
+        history.crashes_after, history.delays_pending_effects = number, number % 2 == 1
         open_and_check(history)
-        if history.dies_after is not None:
+        if history.crashes_after is not None:
             break
     assert number > 10, "so many effects have an end of the operator after them"
 
@@ -67,7 +73,7 @@ def test_network_from_an_operator_without_image_probes_recovers_without_a_probe(
     for record in history.status.nodes:
         record.image_version = None
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 1
     assert history.cluster.probes.made == 0
 
@@ -82,5 +88,5 @@ def test_recovery_probes_a_new_image_before_using_it_when_the_previous_image_is_
     assert all(record.image == IMAGES[0] for record in history.status.nodes)
     assert "ccf:next" in history.status.message
     history.correct_image(IMAGES[1])
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert {record.image for record in history.status.nodes} == {IMAGES[1]}

@@ -11,15 +11,15 @@ from unit.domain.world import World
 from unit.simulation.history import History
 from unit.simulation.member_endpoint import reachable_services, selected
 from unit.simulation.scenarios import (
-    asked,
     awaiting_members,
-    believed_gone,
-    come_back,
-    ends_whole,
+    declare_hosts_lost,
+    heal_and_assert_healthy,
+    is_awaiting_members,
     kill,
     names,
     opened,
     reconcile_until,
+    reconnect_hosts,
 )
 
 
@@ -28,12 +28,12 @@ def winner_key(history):
 
 
 def recover_without_two_running_nodes(history):
-    believed_gone(history, "m0", "m1")
+    declare_hosts_lost(history, "m0", "m1")
     reconcile_until(history, lambda: history.status.attempt is not None)
     history.pass_time(700)
     reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
     history.decide(Action.APPROVE)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
 
 
 def test_a_new_service_is_reachable_before_it_is_open() -> None:
@@ -47,7 +47,7 @@ def test_a_recovered_service_is_reachable_from_the_request_until_it_is_open() ->
     history = opened()
     kill(history, *names(history)[:2])
     reconcile_until(history, lambda: history.status.attempt is not None)
-    while not asked(history):
+    while not is_awaiting_members(history):
         assert selected(history) == set()
         history.reconcile()
     key = winner_key(history)
@@ -73,7 +73,7 @@ def test_no_service_is_reachable_while_the_old_one_is_back() -> None:
     history = opened(trusted=True)
     recover_without_two_running_nodes(history)
     history.accept()
-    come_back(history, "m0", "m1")
+    reconnect_hosts(history, "m0", "m1")
     history.pass_time(2)
     reconcile_until(history, lambda: history.status.reason == Reason.TWO_SERVICES)
     assert selected(history) == set()
@@ -88,10 +88,10 @@ def test_the_old_service_is_reachable_again_if_the_attempt_is_abandoned() -> Non
     history = opened()
     before = set(names(history))
     history.refused = frozenset({fx.DeletePod, fx.ReleasePod, fx.CreateNode})
-    believed_gone(history, "m0", "m1")
+    declare_hosts_lost(history, "m0", "m1")
     reconcile_until(history, lambda: history.status.attempt is not None)
     assert selected(history) == set()
-    come_back(history, "m0", "m1")
+    reconnect_hosts(history, "m0", "m1")
     reconcile_until(history, lambda: selected(history))
     assert history.status.attempt is None
     assert selected(history) == before
@@ -115,7 +115,7 @@ def test_a_refused_service_or_label_does_not_block_a_recovery() -> None:
     history = opened()
     history.refused = frozenset({fx.ApplyGovernanceService, fx.SetGovernanceLabel})
     kill(history)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
     assert history.status.required_action.kind == "AcceptService"
     history.accept()
     history.submit_shares()
@@ -127,7 +127,7 @@ def test_an_upgraded_operator_labels_the_existing_nodes() -> None:
     before = set(names(history))
     for pod in history.processes():
         del pod.labels[labels.GOVERNANCE]
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert selected(history) == set(names(history)) == before
 
 

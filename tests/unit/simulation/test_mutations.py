@@ -78,7 +78,7 @@ class UnitTest:
 
 @dataclass(frozen=True)
 class Mutation:
-    """Replacing `target` with `by` breaks `rule` as `how` describes, and makes `shown_by` fail.
+    """Replacing `target` with `by` breaks `rule` as `how` describes, and makes `caught_by` fail.
 
     `target` is relative to the operator's package. It can name the definition or an import, and is replaced everywhere.
     """
@@ -87,7 +87,7 @@ class Mutation:
     how: str
     target: str
     by: Any
-    shown_by: scenarios.Scenario | UnitTest
+    caught_by: scenarios.Scenario | UnitTest
 
     def __str__(self) -> str:
         return f"rule {self.rule}: {self.how}"
@@ -97,21 +97,21 @@ class Mutation:
         original = resolve_name(f"{PACKAGE}.{self.target}")
         monkeypatch.setattr(f"{PACKAGE}.{self.target}", self.by)
         modules = [vars(module) for name, module in sys.modules.items() if name.partition(".")[0] == PACKAGE]
-        if isinstance(self.shown_by, UnitTest):
-            modules.append(self.shown_by.function.__globals__)
+        if isinstance(self.caught_by, UnitTest):
+            modules.append(self.caught_by.function.__globals__)
         for attributes in modules:
             for name in [name for name, value in attributes.items() if value is original]:
                 monkeypatch.setitem(attributes, name, self.by)
 
     async def show(self, tmp_path: Path) -> None:
         """Run the scenario, or the test."""
-        if not isinstance(self.shown_by, UnitTest):
-            self.shown_by()
+        if not isinstance(self.caught_by, UnitTest):
+            self.caught_by()
             return
-        test = self.shown_by.function
+        test = self.caught_by.function
         available = {"tmp_path": tmp_path, "wording": ANY}  # a change of wording alone must not catch a mutation
         fixtures = {name: value for name, value in available.items() if name in signature(test).parameters}
-        done = test(**fixtures, **self.shown_by.parameters)
+        done = test(**fixtures, **self.caught_by.parameters)
         if iscoroutine(done):
             await done
 
@@ -163,7 +163,7 @@ def _holds_nothing(_observation: Any, _pod: Any) -> None:
     return None
 
 
-def _unready_has_ended(record: Any, pod: Any, machines: Any, now: Any, watched_since: Any) -> Ended | None:
+def _not_ready_proves_termination(record: Any, pod: Any, machines: Any, now: Any, watched_since: Any) -> Ended | None:
     found = machines.get(record.machine.name) if record.machine is not None else None
     if found is not None and not found.ready:
         return Ended(evidence=TerminationEvidence.CONTAINER_TERMINATED, at=now)
@@ -210,7 +210,7 @@ def _same_generation(*arguments: Any) -> Any:
 _new_node = new_node
 
 
-def _believe(attempt: Any, answers: Any, report: Any) -> Judgement | None:
+def _accept_any_candidate(attempt: Any, answers: Any, report: Any) -> Judgement | None:
     network = answers.network
     return Judgement(
         CandidateResult.RECOVERED,
@@ -228,7 +228,7 @@ def _by_seqno(found: Any) -> list[Any]:
 _recovered = ranking.recovered_candidates
 
 
-def _anybodys_mark(context: Draft, view: ServiceView) -> HighWaterMark | None:
+def _mark_from_any_service(context: Draft, view: ServiceView) -> HighWaterMark | None:
     commits = [a.commit for a in context.observation.answers.values() if a.commit is not None]
     key = context.status.service.public_key
     if not commits or key is None:
@@ -236,16 +236,16 @@ def _anybodys_mark(context: Draft, view: ServiceView) -> HighWaterMark | None:
     return HighWaterMark(tx_id=str(max(commits)), service=key, seen_at=context.now)
 
 
-def _says_open(self: ServiceView) -> bool:
+def _any_node_reports_open(self: ServiceView) -> bool:
     return any(a.network is not None and a.network.service_status == "Open" for a in self.answers.values())
 
 
-def _winner_is_all(context: Draft, view: Any) -> QuorumLoss:
+def _lost_if_winner_terminated(context: Draft, view: Any) -> QuorumLoss:
     record = context.status.node(context.winner.node)
     return QuorumLoss(record is not None and record.ended is not None, "the winner has ended")
 
 
-def _patient_for_a_day(context: Draft, view: Any) -> bool:
+def _supersede_after_a_day(context: Draft, view: Any) -> bool:
     attempt = context.attempt
     since = attempt.timeline.chosen_at or context.now
     if context.now - since > timedelta(days=1):
@@ -253,34 +253,34 @@ def _patient_for_a_day(context: Draft, view: Any) -> bool:
     return context.status.attempt is not attempt
 
 
-def _only_its_own(context: Draft) -> None:
+def _truncate_lineage(context: Draft) -> None:
     number, winner = context.attempt.number, context.winner
-    _succeed(context)
+    _complete_attempt(context)
     volume = context.status.volume(winner.volume)
     if volume is not None and number:
         volume.lineage = volume.lineage[-1:]
 
 
-_succeed = attempt_lifecycle.complete_attempt
+_complete_attempt = attempt_lifecycle.complete_attempt
 
 
-def _never(*_args: Any, **_kwargs: Any) -> Any:
+def _return_none(*_args: Any, **_kwargs: Any) -> Any:
     return None
 
 
-def _nothing(*_args: Any, **_kwargs: Any) -> Any:
+def _yield_nothing(*_args: Any, **_kwargs: Any) -> Any:
     return iter(())
 
 
-def _no(*_args: Any, **_kwargs: Any) -> bool:
+def _return_false(*_args: Any, **_kwargs: Any) -> bool:
     return False
 
 
-def _yes(*_args: Any, **_kwargs: Any) -> bool:
+def _return_true(*_args: Any, **_kwargs: Any) -> bool:
     return True
 
 
-def _all_of_it(verified: VerifiedLedger, _ledger: Any) -> VerifiedLedger:
+def _assume_files_unchanged(verified: VerifiedLedger, _ledger: Any) -> VerifiedLedger:
     return verified
 
 
@@ -296,7 +296,7 @@ def _finds_no_damage(*arguments: Any) -> Survey:
 _survey, _survey_whole = surveying.survey_with_progress, surveying.survey_whole
 
 
-def _one_after_the_other(context: Draft, loss: Any) -> None:
+def _fence_sequentially(context: Draft, loss: Any) -> None:
     attempt = context.attempt
     waiting = [c for c in attempt.candidates if c.result is None]
     others, attempt.candidates = attempt.candidates, waiting[:1] if waiting else attempt.candidates
@@ -307,8 +307,8 @@ def _one_after_the_other(context: Draft, loss: Any) -> None:
 _fence = fence_volumes
 
 
-def _judging(**believed: Any) -> Any:
-    """A judge of candidates that takes some of what a node says for what it should be."""
+def _judge_ignoring(**believed: Any) -> Any:
+    """Return a `judge_recovery` that skips the check of the recovery count or of the previous service."""
 
     def judge(attempt: Any, answers: Any, report: Any) -> Judgement | None:
         network = answers.network
@@ -323,7 +323,7 @@ def _judging(**believed: Any) -> Any:
 _judge_recovered = results.judge_recovery
 
 
-def _without_need(context: Draft, view: Any, base: Any, loss: Any) -> Any:
+def _assume_loss_is_proven(context: Draft, view: Any, base: Any, loss: Any) -> Any:
     return _reconcile_joiners(context, view, base, QuorumLoss(True, ""))
 
 
@@ -337,7 +337,7 @@ def _old_certificate(context: Draft, wanted: joiner_planning.WantedJoiners) -> A
 _next_joiner = joiner_planning.next_joiner
 
 
-def _feeds_the_next(context: Draft, why: str) -> None:
+def _keep_failed_generations(context: Draft, why: str) -> None:
     for candidate in context.attempt.candidates:
         volume = context.status.volume(candidate.volume)
         if volume is not None and candidate.generation is not None:
@@ -348,11 +348,11 @@ def _feeds_the_next(context: Draft, why: str) -> None:
 _supersede = attempt_lifecycle.supersede_attempt
 
 
-def _always_anew(context: Draft, loss: QuorumLoss) -> bool:
+def _always_begin_attempt(context: Draft, loss: QuorumLoss) -> bool:
     return loss.proven and context.status.service.opened_at is not None and context.status.paused is None
 
 
-def _takes_word_for_proof(context: Draft, loss: QuorumLoss) -> bool:
+def _start_decision_proves_loss(context: Draft, loss: QuorumLoss) -> bool:
     return context.status.attempt is None and (_may_begin(context, loss) or context.status.start is not None)
 
 
@@ -363,7 +363,7 @@ def _one_token(uid: str, attempt: Any, _assessment: Any) -> str:
     return f"{tokens.attempt_token(uid, attempt)}-any"
 
 
-def _every_joiner_is_new(context: Draft, record: Any) -> None:
+def _overwrite_node_id(context: Draft, record: Any) -> None:
     answers = context.observation.answers.get(record.name)
     if answers is not None and answers.node_id is not None:
         record.node_id = answers.node_id
@@ -379,7 +379,7 @@ def _writable(order: Any) -> dict[str, Any]:
 _ccf = pod.ccf_container
 
 
-def _linked(source: Path, target: Path) -> None:
+def _move_file(source: Path, target: Path) -> None:
     source.rename(target)
 
 
@@ -398,11 +398,11 @@ def _owned(*args: Any) -> dict[str, Any]:
 _claim = claim.claim
 
 
-def _starts_from_any(directories: Any, lineage: Any, *_others: Any) -> StartingPoint | None:
+def _start_from_any_snapshot(directories: Any, lineage: Any, *_others: Any) -> StartingPoint | None:
     return next((StartingPoint(one, lineage.committed) for one in complete_snapshots(directories)), None)
 
 
-def _all_before(*arguments: Any) -> tuple[int, ...]:
+def _all_earlier_generations(*arguments: Any) -> tuple[int, ...]:
     *_, record = arguments
     return tuple(range(record.generation))
 
@@ -419,15 +419,15 @@ def _with_snapshots(order: Any) -> str:
 _config_json = ccf_config.config_json
 
 
-def _admits_anybody(self: PeerIdentity, certificate: bytes | None) -> None:
+def _admit_any_peer(self: PeerIdentity, certificate: bytes | None) -> None:
     self.proven = node_id(certificate or b"")
 
 
-def _is_never_admitted_twice(self: PeerIdentity, expected: str | None) -> None:
-    _trusts_first(self, None)
+def _ignore_pinned_identity(self: PeerIdentity, expected: str | None) -> None:
+    _init_peer_identity(self, None)
 
 
-_trusts_first = PeerIdentity.__init__
+_init_peer_identity = PeerIdentity.__init__
 
 
 RULES = {int(number) for number in re.findall(r"^(\d+)\. ", RULES_PAGE.read_text(), re.MULTILINE)}
@@ -435,9 +435,9 @@ RULES = {int(number) for number in re.findall(r"^(\d+)\. ", RULES_PAGE.read_text
 MUTATIONS = (
     Mutation(
         1,
-        "attempts begin anew",
+        "a new attempt replaces the one in progress",
         "domain.recovery.next_attempt.may_begin_attempt",
-        _always_anew,
+        _always_begin_attempt,
         scenarios.a_candidate_hangs,
     ),
     Mutation(
@@ -449,21 +449,21 @@ MUTATIONS = (
     ),
     Mutation(
         1,
-        "a status is the newest there is",
+        "a stale status is not detected",
         "domain.status_repair.stale_status.find_evidence",
         lambda _context: [],
-        scenarios.an_old_status_is_put_back_when_all_have_ended,
+        scenarios.stale_status_is_restored_after_all_nodes_exit,
     ),
     Mutation(
         1,
-        "what runs and is on no record is ended",
+        "a running node without a record is stopped",
         "domain.status_repair.stale_status.may_run_ccf",
         lambda _machines, _pod, _now: False,
         UnitTest("domain.status_repair.test_stale_status", "test_running_pod_without_a_record_is_not_deleted"),
     ),
     Mutation(
         1,
-        "a node whose record was taken out is let go",
+        "a pod whose record was removed is released",
         "domain.status_repair.stale_status.describe_written_ledger",
         lambda _status, _pod: None,
         UnitTest(
@@ -474,10 +474,10 @@ MUTATIONS = (
     ),
     Mutation(
         1,
-        "an old status is decided from",
+        "decisions are accepted on a stale status",
         "domain.decisions.judging.refuse_from_outdated_status",
         lambda _status, _decision: None,
-        scenarios.an_old_status_is_put_back_when_all_have_ended,
+        scenarios.stale_status_is_restored_after_all_nodes_exit,
     ),
     Mutation(
         1,
@@ -490,7 +490,7 @@ MUTATIONS = (
     ),
     Mutation(
         1,
-        "`stage` claims what it is told to",
+        "`stage` accepts an outdated plan",
         "stage.generations.require_current_plan",
         lambda _volume, _plan: None,
         UnitTest(
@@ -501,9 +501,9 @@ MUTATIONS = (
     ),
     Mutation(
         2,
-        "a record that says so ends a node",
+        "an edited record stops a node",
         "domain.status_repair.edited_status.mistaken_stops",
-        _nothing,
+        _yield_nothing,
         UnitTest(
             "domain.status_repair.test_edited_status",
             "test_unjustified_stop_of_a_member_node_is_revoked",
@@ -512,9 +512,9 @@ MUTATIONS = (
     ),
     Mutation(
         2,
-        "a record that says so is proof of an end",
+        "an edited record proves a termination",
         "domain.status_repair.edited_status.evidence_of_running",
-        _never,
+        _return_none,
         UnitTest(
             "domain.status_repair.test_edited_status",
             "test_serving_node_recorded_as_terminated_is_neither_released_nor_replaced",
@@ -522,7 +522,7 @@ MUTATIONS = (
     ),
     Mutation(
         9,
-        "a mark is right because it is on record",
+        "an edited high-water mark is trusted",
         "domain.status_repair.edited_status.SETTLED",
         timedelta(days=1),
         UnitTest(
@@ -533,14 +533,14 @@ MUTATIONS = (
     ),
     Mutation(
         2,
-        "a person's word is proof",
+        "a Start decision proves a quorum loss",
         "domain.recovery.next_attempt.may_begin_attempt",
-        _takes_word_for_proof,
-        scenarios.a_drill_that_is_cut_off,
+        _start_decision_proves_loss,
+        scenarios.drill_with_disconnected_kubelets,
     ),
     Mutation(
         2,
-        "a person's word is good for every recovery",
+        "a Start token can be reused",
         "domain.recovery.tokens.recovery_token",
         lambda *_of_what: "start",
         UnitTest(
@@ -552,14 +552,14 @@ MUTATIONS = (
         2,
         "NotReady is proof",
         "domain.nodes.termination.prove_node_termination",
-        _unready_has_ended,
+        _not_ready_proves_termination,
         scenarios.kubelets_are_cut_off,
     ),
     Mutation(
         2,
-        "a rejection is proof of the end of a node that has run",
+        "a pod rejection proves that a started node terminated",
         "domain.nodes.termination.has_run",
-        _no,
+        _return_false,
         UnitTest(
             "domain.nodes.test_unreported",
             "test_rejected_majority_is_suspected_without_a_recovery_or_pod_deletion",
@@ -568,9 +568,9 @@ MUTATIONS = (
     ),
     Mutation(
         2,
-        "a joiner that may have started is let go where nobody leads",
+        "a possibly started joiner is released without a primary",
         "domain.nodes.pod_progress.may_have_started",
-        _no,
+        _return_false,
         UnitTest(
             "domain.membership.test_joiner_state",
             "test_joiner_that_may_have_started_is_not_stopped_without_a_primary",
@@ -579,9 +579,9 @@ MUTATIONS = (
     ),
     Mutation(
         2,
-        "who runs and is slow is not heard",
+        "an attempt begins before slow nodes can respond",
         "domain.recovery.fencing.may_still_answer",
-        _no,
+        _return_false,
         UnitTest(
             "domain.recovery.test_attempt_steps",
             "test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out",
@@ -589,9 +589,9 @@ MUTATIONS = (
     ),
     Mutation(
         3,
-        "stage looks once",
+        "`stage` does not check for active writers",
         "stage.active_writers.require_no_active_writers",
-        _never,
+        _return_none,
         UnitTest(
             "stage.test_active_writers",
             "test_ledger_change_between_two_checks_is_reported_as_an_active_writer",
@@ -611,7 +611,7 @@ MUTATIONS = (
         2,
         "answers from before a termination count",
         "domain.quorum.survivors.have_terminations_settled",
-        _yes,
+        _return_true,
         UnitTest("domain.quorum.test_deadlock", "test_answers_count_only_if_they_are_newer_than_every_termination"),
     ),
     Mutation(
@@ -632,7 +632,7 @@ MUTATIONS = (
         2,
         "every CCF version is assumed to keep unsigned entries",
         "domain.quorum.survivors.keeps_unsigned_entries",
-        _yes,
+        _return_true,
         UnitTest("simulation.test_reconfigurations", "test_one_older_node_can_still_discard_an_unsigned_vote"),
     ),
     Mutation(
@@ -646,14 +646,14 @@ MUTATIONS = (
         2,
         "a member without a record is ignored",
         "domain.quorum.deadlock.has_unknown_members",
-        _no,
+        _return_false,
         UnitTest("domain.quorum.test_deadlock", "test_a_member_without_a_record_prevents_the_proof"),
     ),
     Mutation(
         2,
         "a primary forgets the acknowledgements of terminated nodes",
         "domain.quorum.deadlock.may_commit_past",
-        _no,
+        _return_false,
         UnitTest("domain.quorum.test_deadlock", "test_a_primary_keeps_the_acknowledgements_of_terminated_nodes"),
     ),
     Mutation(
@@ -664,55 +664,59 @@ MUTATIONS = (
         UnitTest("simulation.test_reconfigurations", "test_no_winner_is_chosen_while_the_survivors_cannot_be_stopped"),
     ),
     Mutation(
-        2, "silence is proof", "domain.quorum.quorum_loss.judge_loss", _silence_is_loss, scenarios.everybody_is_silent
+        2,
+        "unresponsive nodes prove a quorum loss",
+        "domain.quorum.quorum_loss.judge_loss",
+        _silence_is_loss,
+        scenarios.all_nodes_are_unresponsive,
     ),
     Mutation(
         2,
-        "that the operator reaches nobody is proof",
+        "operator isolation proves a quorum loss",
         "domain.quorum.quorum_loss.judge_loss",
         _silence_is_loss,
         scenarios.the_operator_is_cut_off,
     ),
     Mutation(
         2,
-        "an operator that is cut off has nodes ended",
+        "the operator does not detect its own isolation",
         "domain.nodes.operator_isolation.is_isolated",
-        _no,
+        _return_false,
         scenarios.the_operator_is_cut_off,
     ),
     Mutation(
         2,
         "a loss is not proven again",
         "domain.steps.attempt.reconcile_joiners",
-        _without_need,
+        _assume_loss_is_proven,
         UnitTest("domain.recovery.test_recovered_network", "test_recovery_pauses_while_the_quorum_loss_is_in_doubt"),
     ),
     Mutation(
         2,
-        "who is not known to a primary that may yet be rolled back is taken for rolled back",
+        "a joiner counts as rolled back before the new primary commits",
         "domain.membership.known_to_primary.has_joined_in_vain",
         _unknown_to_any_primary,
-        scenarios.the_others_elect_one_that_commits_nothing,
+        scenarios.backups_elect_a_primary_that_commits_nothing,
     ),
     Mutation(
         2,
-        "what was to be fenced goes although the quorum is back",
+        "fencing continues after the quorum returns",
         "domain.recovery.fencing.revocably_fenced",
-        _nothing,
+        _yield_nothing,
         scenarios.a_service_comes_back_before_anything_was_fenced,
     ),
     Mutation(
         3,
-        "a candidate is made beside a node that has returned",
+        "a candidate starts alongside a node that returned",
         "domain.nodes.records.would_read_beside_writer",
-        _no,
-        scenarios.a_node_comes_back_before_its_volumes_candidate_was_made,
+        _return_false,
+        scenarios.node_returns_before_its_candidate_is_created,
     ),
     Mutation(
         3,
-        "a candidate is made beside a node that is said to be gone and whose pod is held",
+        "a candidate starts alongside the held pod of a node declared lost",
         "domain.nodes.records.may_return",
-        _no,
+        _return_false,
         UnitTest(
             "domain.test_refused",
             "test_candidate_starts_only_after_the_pod_of_an_out_of_service_node_is_released",
@@ -721,7 +725,7 @@ MUTATIONS = (
     ),
     Mutation(
         5,
-        "a candidate whose pod is refused is called late",
+        "a candidate with a refused pod times out",
         "domain.recovery.candidates.refusal_of_node",
         lambda *_of_whom: None,
         UnitTest("domain.test_refused", "test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook"),
@@ -735,9 +739,9 @@ MUTATIONS = (
     ),
     Mutation(
         3,
-        "who cannot be fenced is waited for",
+        "fencing has no deadline",
         "domain.recovery.fencing.is_termination_overdue",
-        _no,
+        _return_false,
         scenarios.a_survivor_that_is_needed_cannot_be_fenced,
     ),
     Mutation(
@@ -745,7 +749,7 @@ MUTATIONS = (
         "a generation is given twice",
         "domain.nodes.new_records.new_node",
         _same_generation,
-        scenarios.one_is_recovered_twice,
+        scenarios.service_is_recovered_twice,
     ),
     Mutation(
         4,
@@ -758,7 +762,7 @@ MUTATIONS = (
         4,
         "stage moves what it should copy",
         "stage.durable_files.copy_file",
-        _linked,
+        _move_file,
         UnitTest(
             "stage.test_staging",
             "test_candidate_gets_a_copy_of_the_tail_and_the_old_generation_is_unchanged",
@@ -769,35 +773,35 @@ MUTATIONS = (
         5,
         "a candidate that hangs is waited for",
         "domain.recovery.results.judge_deadlines",
-        _never,
+        _return_none,
         scenarios.a_candidate_hangs,
     ),
     Mutation(
         5,
         "a candidate that never starts is waited for",
         "domain.nodes.pod_progress.has_waited_too_long",
-        _no,
-        scenarios.pods_of_a_recovery_never_become,
+        _return_false,
+        scenarios.recovery_pods_never_start,
     ),
     Mutation(
         5,
         "a first node that never starts is waited for",
         "domain.nodes.pod_progress.has_waited_too_long",
-        _no,
-        scenarios.the_first_nodes_never_become,
+        _return_false,
+        scenarios.first_nodes_never_start,
     ),
     Mutation(
         5,
-        "what never started is not made anew from a corrected spec",
+        "unstarted pods ignore a corrected spec",
         "domain.nodes.outdated_pods.has_outdated_spec",
-        _no,
-        scenarios.a_corrected_spec_is_taken_up_by_what_never_started,
+        _return_false,
+        scenarios.unstarted_pods_get_the_corrected_spec,
     ),
     Mutation(
         2,
-        "a joiner that may have started is let go for the time it waits",
+        "a possibly started joiner is released after a timeout",
         "domain.nodes.pod_progress.may_have_started",
-        _no,
+        _return_false,
         UnitTest(
             "domain.membership.test_joiner_state",
             "test_start_deadline_does_not_apply_to_a_joiner_that_has_run",
@@ -807,98 +811,98 @@ MUTATIONS = (
         5,
         "candidates start one after the other",
         "domain.steps.fencing.fence_volumes",
-        _one_after_the_other,
+        _fence_sequentially,
         scenarios.a_majority_is_killed,
     ),
     Mutation(
         6,
-        "whatever answers has recovered",
+        "every responding candidate counts as recovered",
         "domain.recovery.results.judge_recovery",
-        _believe,
-        scenarios.a_volume_is_of_an_earlier_service,
+        _accept_any_candidate,
+        scenarios.volume_holds_an_earlier_service,
     ),
     Mutation(
         6,
-        "any count of recoveries is good",
+        "the recovery count is not checked",
         "domain.recovery.results.judge_recovery",
-        _judging(count=True),
-        scenarios.it_counts_another_recovery,
+        _judge_ignoring(count=True),
+        scenarios.candidate_reports_wrong_recovery_count,
     ),
     Mutation(
         6,
-        "any service may have been before",
+        "the previous service identity is not checked",
         "domain.recovery.results.judge_recovery",
-        _judging(previous=True),
-        scenarios.it_names_another_service_before_it,
+        _judge_ignoring(previous=True),
+        scenarios.candidate_reports_wrong_previous_service,
     ),
     Mutation(
         6,
         "the survey does not count",
         "domain.recovery.results.describe_shortfall",
-        _never,
-        scenarios.it_claims_more_than_its_ledger_holds,
+        _return_none,
+        scenarios.candidate_reports_txid_beyond_its_ledger,
     ),
     Mutation(
         6,
         "damage does not count",
         "domain.recovery.results.describe_shortfall",
-        _never,
-        scenarios.damage_hides_what_was_committed,
+        _return_none,
+        scenarios.damage_hides_committed_entries,
     ),
     Mutation(
         7,
-        "by seqno alone",
+        "candidates are ranked by seqno only",
         "domain.recovery.ranking.recovered_candidates",
         _by_seqno,
-        scenarios.a_primary_appends_in_vain,
+        scenarios.primary_appends_entries_that_never_commit,
     ),
     Mutation(
         8,
-        "any one will do",
+        "a single recovered ledger is always enough",
         "domain.recovery.data_loss.assessment.find_shortage",
-        _nothing,
-        scenarios.only_the_one_that_lags_is_left,
+        _yield_nothing,
+        scenarios.only_a_lagging_ledger_remains,
     ),
     Mutation(
         8,
         "a candidate that may recover more is not waited for",
         "domain.recovery.ranking.ends_within",
-        _yes,
-        scenarios.those_that_have_all_recover_last,
+        _return_true,
+        scenarios.complete_ledgers_recover_last,
     ),
     Mutation(
         8,
         "later configurations do not count",
         "domain.recovery.data_loss.assessment.sound_surveys",
-        _nothing,
-        scenarios.the_configuration_grew_unseen,
+        _yield_nothing,
+        scenarios.configuration_grows_while_operator_is_down,
     ),
     Mutation(
         8,
-        "the mark does not count",
+        "the high-water mark is ignored",
         "domain.recovery.data_loss.assessment.find_loss_below_mark",
-        _nothing,
-        scenarios.the_ends_of_all_disks_are_lost,
+        _yield_nothing,
+        scenarios.power_cut_loses_observed_commits,
     ),
     Mutation(
         8,
-        "every disk keeps what it was given",
+        "unsynced writes are assumed to survive",
         "domain.recovery.data_loss.assessment.why_writes_may_be_lost",
-        _never,
-        scenarios.the_ends_of_all_disks_are_lost_unseen,
+        _return_none,
+        scenarios.power_cut_loses_unobserved_commits,
     ),
     Mutation(
         8,
-        "a boot in between is not noticed",
+        "a reboot is not detected",
         "domain.nodes.termination.has_run_on",
-        _yes,
-        scenarios.the_ends_of_all_disks_are_lost_and_nobody_says_so,
+        _return_true,
+        scenarios.power_cut_shows_only_in_boot_ids,
     ),
     Mutation(
         8,
         "the write cache of a pod's own VM is assumed to survive",
         "domain.recovery.data_loss.assessment.had_own_vm",
-        _no,
+        _return_false,
         UnitTest(
             "domain.recovery.test_own_vms",
             "test_recovery_requires_approval_unless_enough_nodes_had_no_vm",
@@ -930,7 +934,7 @@ MUTATIONS = (
         8,
         "a node without a quorum confirms the high-water mark",
         "domain.quorum.service.shows_latest_commit",
-        _yes,
+        _return_true,
         _power_cut("operator was down"),
     ),
     *(
@@ -954,7 +958,7 @@ MUTATIONS = (
         8,
         "an unread volume needs no taint",
         "domain.recovery.standing_approval.is_out_of_service",
-        _yes,
+        _return_true,
         _standing("test_unread_volume_on_a_host_without_the_taint_is_not_approved"),
     ),
     Mutation(
@@ -968,7 +972,7 @@ MUTATIONS = (
         8,
         "a single node has written every commit",
         "domain.recovery.data_loss.assessment.may_commit_before_writing",
-        _no,
+        _return_false,
         _power_cut("single node"),
     ),
     Mutation(
@@ -1022,28 +1026,28 @@ MUTATIONS = (
     ),
     Mutation(
         8,
-        "forks are not told",
+        "forks are not reported",
         "domain.recovery.ranking.find_forks",
         lambda _: [],
-        scenarios.a_primary_appends_in_vain,
+        scenarios.primary_appends_entries_that_never_commit,
     ),
     Mutation(
         8,
-        "an approval is good for more than was shown",
+        "an approval covers more than the reported loss",
         "domain.recovery.tokens.choice_token",
         _one_token,
-        scenarios.an_approval_is_of_what_was_shown,
+        scenarios.approval_covers_only_the_reported_loss,
     ),
     Mutation(
         9,
-        "anybody's commit is a mark",
+        "a commit of any service raises the high-water mark",
         "domain.quorum.service.updated_high_water_mark",
-        _anybodys_mark,
+        _mark_from_any_service,
         scenarios.a_majority_is_killed,
     ),
     Mutation(
         9,
-        "what was heard while the network was at rest is forgotten",
+        "commits observed while the network was idle are ignored",
         "domain.quorum.service.committed_before",
         lambda _: None,
         UnitTest(
@@ -1060,17 +1064,21 @@ MUTATIONS = (
     ),
     Mutation(
         10,
-        "two open services are not told",
+        "two open services are not reported",
         "domain.recovery.two_services.request_service_choice",
         lambda context, _base, _loss: AttemptState(context.attempt.phase),
         scenarios.there_are_two_services,
     ),
     Mutation(
-        10, "losers stay", "domain.recovery.recovered_network.losers", lambda *_: [], scenarios.a_majority_is_killed
+        10,
+        "losing candidates keep running",
+        "domain.recovery.recovered_network.losers",
+        lambda *_: [],
+        scenarios.a_majority_is_killed,
     ),
     Mutation(
         11,
-        "a joiner writes where somebody has written",
+        "a joiner reuses a generation",
         "domain.nodes.new_records.new_node",
         _same_generation,
         scenarios.a_majority_is_killed,
@@ -1087,13 +1095,13 @@ MUTATIONS = (
         "joiners get the certificate of the lost service",
         "domain.membership.joiner_planning.next_joiner",
         _old_certificate,
-        scenarios.all_have_joined_when_members_are_asked,
+        scenarios.all_nodes_join_before_members_are_awaited,
     ),
     Mutation(
         11,
-        "who lags has joined",
+        "a lagging joiner counts as joined",
         "domain.membership.known_to_primary.has_caught_up",
-        _yes,
+        _return_true,
         scenarios.a_joiner_lags_behind,
     ),
     Mutation(
@@ -1105,35 +1113,35 @@ MUTATIONS = (
     ),
     Mutation(
         12,
-        "who says it is open is believed",
+        "an uncommitted opening counts as open",
         "domain.quorum.service.ServiceView.is_open",
-        _says_open,
+        _any_node_reports_open,
         scenarios.an_opening_is_seen_before_it_commits,
     ),
     Mutation(
         13,
-        "the winner is all of the network",
+        "the winner's exit counts as a quorum loss",
         "domain.recovery.recovered_network.judge_recovering_loss",
-        _winner_is_all,
+        _lost_if_winner_terminated,
         scenarios.the_winner_dies_among_its_joiners,
     ),
     Mutation(
         13,
-        "the dead end is waited in",
+        "a service that can no longer open is not abandoned",
         "domain.recovery.recovered_network.confirm_dead_end",
-        _never,
+        _return_none,
         scenarios.an_opening_is_seen_before_it_commits,
     ),
     Mutation(
         13,
         "joiners without a ledger are waited for, for ever",
         "domain.recovery.orphaned_joiners.are_joiners_orphaned",
-        _no,
+        _return_false,
         scenarios.the_winners_disk_fills_before_its_joiners_have_received_anything,
     ),
     Mutation(
         14,
-        "joiners without a ledger are believed, however many have ended that may have opened it",
+        "an opening by terminated nodes is always ruled out",
         "domain.recovery.orphaned_joiners.is_opening_excluded",
         lambda _joined, _ended: True,
         UnitTest(
@@ -1144,42 +1152,42 @@ MUTATIONS = (
     ),
     Mutation(
         14,
-        "joiners that were rolled back are counted among those who would know of an opening",
+        "rolled-back joiners prove that the service never opened",
         "domain.recovery.orphaned_joiners.was_never_open",
-        _yes,
-        scenarios.opened_by_two_that_die_while_the_others_cannot_go_on,
+        _return_true,
+        scenarios.service_is_opened_and_lost_while_joiners_are_partitioned,
     ),
     Mutation(
         14,
         "an opened service is forgotten",
         "domain.steps.attempt_lifecycle.record_prior_network",
-        _never,
-        scenarios.opened_and_lost_while_nobody_looked,
+        _return_none,
+        scenarios.service_is_opened_and_lost_while_operator_is_down,
     ),
     Mutation(
         14,
-        "one that was opened unasked is not looked for",
+        "a service that members opened early is forgotten",
         "domain.steps.attempt_lifecycle.record_prior_network",
-        _never,
-        scenarios.members_open_it_unasked_and_it_is_lost,
+        _return_none,
+        scenarios.service_is_opened_early_and_lost,
     ),
     Mutation(
         14,
-        "a failed attempt feeds the next",
+        "generations of a failed attempt enter the lineage",
         "domain.steps.attempt_lifecycle.supersede_attempt",
-        _feeds_the_next,
-        scenarios.the_winner_dies_before_anybody_was_asked,
+        _keep_failed_generations,
+        scenarios.winner_dies_before_members_are_awaited,
     ),
     Mutation(
         15,
         "members are given a day",
         "domain.steps.attempt.end_if_lost",
-        _patient_for_a_day,
+        _supersede_after_a_day,
         scenarios.members_are_slow,
     ),
     Mutation(
         15,
-        "certificates run out unseen",
+        "expiring certificates are not reported",
         "domain.governance.certificates.expiring_certificates",
         lambda _context: (),
         UnitTest(
@@ -1190,21 +1198,21 @@ MUTATIONS = (
     ),
     Mutation(
         16,
-        "claims go with the network",
+        "PVCs are deleted with the network",
         "render.claim.claim",
         _owned,
         UnitTest("render.test_claim", "test_pvc_has_no_owner_reference_but_identifies_its_network_and_node"),
     ),
     Mutation(
         16,
-        "pods are let go, whatever goes along",
+        "pods are released even if that destroys a volume",
         "domain.cluster.pod_release.claim_held_by",
         _holds_nothing,
         scenarios.pods_are_deleted_that_hold_ledgers,
     ),
     Mutation(
         16,
-        "a volume counts as kept that is not",
+        "every volume counts as retained",
         "domain.cluster.pod_release.will_outlive_claim",
         lambda *_: True,
         scenarios.every_claim_is_deleted_in_use_and_two_nodes_die,
@@ -1218,17 +1226,17 @@ MUTATIONS = (
     ),
     Mutation(
         16,
-        "any claim of the name is used",
+        "any PVC with the expected name is used",
         "domain.cluster.claims.why_not_accepted",
         lambda *_: None,
-        scenarios.a_claim_of_the_name_with_nothing_of_ours_is_put_in_place,
+        scenarios.pvc_is_replaced_by_an_unrelated_pvc,
     ),
     Mutation(
         17,
-        "a lineage is its end",
+        "a lineage keeps only its last generation",
         "domain.steps.attempt_lifecycle.complete_attempt",
-        _only_its_own,
-        scenarios.one_is_recovered_twice,
+        _truncate_lineage,
+        scenarios.service_is_recovered_twice,
     ),
     Mutation(
         17,
@@ -1239,51 +1247,51 @@ MUTATIONS = (
     ),
     Mutation(
         18,
-        "whoever answers is the node",
+        "any peer is accepted as the node",
         "ccf.pinned_tls.PeerIdentity.admit",
-        _admits_anybody,
+        _admit_any_peer,
         UnitTest("ccf.test_node_client", "test_no_request_is_sent_to_a_node_with_the_wrong_id"),
     ),
     Mutation(
         18,
-        "every contact is the first",
+        "the pinned node identity is ignored",
         "ccf.pinned_tls.PeerIdentity.__init__",
-        _is_never_admitted_twice,
+        _ignore_pinned_identity,
         UnitTest("ccf.test_node_client", "test_no_request_is_sent_to_a_node_with_the_wrong_id"),
     ),
     Mutation(
         18,
-        "a node may become another",
+        "a recorded node ID can change",
         "domain.steps.node_records.update_identity",
-        _every_joiner_is_new,
+        _overwrite_node_id,
         UnitTest("domain.nodes.test_records", "test_node_id_is_recorded_at_first_contact_and_never_overwritten"),
     ),
     Mutation(
         18,
         "any service may endorse a node",
         "model.identity.endorsed_by",
-        _yes,
+        _return_true,
         UnitTest("ccf.test_pinned_tls", "test_node_endorsed_by_another_service_with_the_same_name_is_rejected"),
     ),
     Mutation(
         19,
-        "any snapshot will do",
+        "snapshots are not verified",
         "ccf.ledger.snapshots.is_proven",
-        _yes,
+        _return_true,
         UnitTest("stage.test_history", "test_previous_snapshot_is_used_when_the_newest_is_damaged"),
     ),
     Mutation(
         19,
-        "what is received need not prove itself",
+        "received files are not verified",
         "stage.history.find_starting_point",
-        _starts_from_any,
+        _start_from_any_snapshot,
         UnitTest("stage.test_joining", "test_received_files_that_fail_verification_are_removed"),
     ),
     Mutation(
         19,
         "a snapshot that comes alone need not be signed by the service",
         "ccf.ledger.snapshots.is_signed_by_service",
-        _yes,
+        _return_true,
         UnitTest("stage.test_backfill", "test_joiner_skips_a_damaged_snapshot"),
     ),
     Mutation(
@@ -1308,7 +1316,7 @@ MUTATIONS = (
         19,
         "a snapshot beyond the end of the ledger will do",
         "stage.history.find_starting_point",
-        _starts_from_any,
+        _start_from_any_snapshot,
         UnitTest("stage.test_history", "test_snapshot_beyond_the_end_of_the_ledger_is_not_used"),
     ),
     Mutation(
@@ -1349,7 +1357,7 @@ MUTATIONS = (
     ),
     Mutation(
         6,
-        "a hole is not noticed",
+        "a gap in the ledger is not detected",
         "stage.surveying.survey_whole",
         _finds_no_damage,
         UnitTest(
@@ -1362,7 +1370,7 @@ MUTATIONS = (
         26,
         "a joiner copies the ledger that its volume has",
         "stage.joining.lay_out_history",
-        _never,
+        _return_none,
         UnitTest(
             "stage.test_staging",
             "test_joiner_needs_disk_space_for_the_missing_part_of_the_ledger",
@@ -1371,9 +1379,9 @@ MUTATIONS = (
     ),
     Mutation(
         26,
-        "a joiner starts whatever room it has",
+        "a joiner starts without enough disk space",
         "stage.room.require_room_for_ledger",
-        _never,
+        _return_none,
         UnitTest(
             "stage.test_staging",
             "test_joiner_needs_disk_space_for_the_missing_part_of_the_ledger",
@@ -1392,9 +1400,9 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "generations go though the spec does not say so",
+        "generations are removed although the spec keeps them",
         "domain.nodes.scrubbing.superseded_generations",
-        _all_before,
+        _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
             "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
@@ -1403,9 +1411,9 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "generations go that the ledger needs",
+        "generations that the ledger needs are removed",
         "domain.nodes.scrubbing.superseded_generations",
-        _all_before,
+        _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
             "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
@@ -1414,9 +1422,9 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "generations go during an attempt",
+        "generations are removed during an attempt",
         "domain.nodes.scrubbing.is_at_rest",
-        _yes,
+        _return_true,
         UnitTest(
             "domain.nodes.test_scrubbing",
             "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
@@ -1425,9 +1433,9 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "the last complete copy goes",
+        "the last complete copy is removed",
         "stage.scrub.is_complete_copy",
-        _yes,
+        _return_true,
         UnitTest(
             "stage.test_scrub",
             "test_last_complete_copy_of_the_ledger_is_not_removed",
@@ -1447,9 +1455,9 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "snapshots go of generations that a recovery may need",
+        "snapshots that a recovery may need are removed",
         "domain.nodes.scrubbing.unneeded_generations",
-        _all_before,
+        _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
             "test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval",
@@ -1458,7 +1466,7 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "what a scrubber that was killed has removed is never told",
+        "removals by a killed scrubber are not reported",
         "stage.scrub.removed_generations",
         lambda _volume: (),
         UnitTest(
@@ -1478,7 +1486,7 @@ MUTATIONS = (
         25,
         "every new volume is backfilled at once",
         "domain.membership.backfill.may_backfill",
-        _yes,
+        _return_true,
         UnitTest("domain.membership.test_backfill", "test_only_one_new_volume_is_backfilled_at_a_time"),
     ),
     Mutation(
@@ -1495,12 +1503,12 @@ MUTATIONS = (
         20,
         "files that were verified are taken for unchanged",
         "ccf.ledger.checkpoints.VerifiedLedger.part_of",
-        _all_of_it,
+        _assume_files_unchanged,
         UnitTest("stage.test_surveying", "test_a_file_that_was_replaced_is_read_again"),
     ),
     Mutation(
         20,
-        "a candidate goes by samples",
+        "a candidate compares only samples of verified files",
         "stage.surveying.survey_with_comparison_deadline",
         lambda _seconds, *others: (surveying.survey_and_checkpoint(*others), ()),
         UnitTest(
@@ -1514,7 +1522,7 @@ MUTATIONS = (
         "the choice does not wait for the comparison",
         "api.attempt_status.Candidate.awaits_comparison",
         property(lambda _candidate: False),
-        scenarios.a_long_ledger_has_rotted_where_ccf_does_not_read,
+        scenarios.ledger_is_corrupt_where_ccf_does_not_read,
     ),
     Mutation(
         20,
@@ -1525,7 +1533,7 @@ MUTATIONS = (
     ),
     Mutation(
         20,
-        "the note outlasts a candidate that has found it wrong",
+        "a checkpoint is kept after a candidate disproves it",
         "stage.checkpoint_file.forget_verified",
         lambda _volume: None,
         UnitTest(
@@ -1554,7 +1562,7 @@ MUTATIONS = (
     ),
     Mutation(
         21,
-        "generations go beside a damaged ledger",
+        "generations are removed although the ledger is damaged",
         "stage.surveying.survey_whole",
         _finds_no_damage,
         UnitTest("stage.test_scrub", "test_no_generation_is_removed_when_the_current_ledger_is_damaged"),
@@ -1563,7 +1571,7 @@ MUTATIONS = (
         22,
         "a node that lags behind counts as one that has caught up",
         "domain.membership.known_to_primary.has_caught_up",
-        _yes,
+        _return_true,
         scenarios.a_new_node_lags_while_nodes_are_replaced,
     ),
     Mutation(
@@ -1578,7 +1586,7 @@ MUTATIONS = (
     ),
     Mutation(
         23,
-        "the dead are replaced by what fails",
+        "failed nodes are replaced with the failing revision",
         "domain.context.ReadOnlyContext.node_spec",
         property(lambda context: context.spec),
         UnitTest(
@@ -1595,7 +1603,7 @@ MUTATIONS = (
     ),
     Mutation(
         24,
-        "that joiners get no snapshot is neither told nor remembered",
+        "a snapshot that joiners lack is not reported or recorded",
         "domain.recovery.recovered_network.snapshot_that_joiners_lack",
         lambda _failures, _attempt: None,
         scenarios.joiners_get_no_snapshot_before_members_are_asked,
@@ -1627,9 +1635,9 @@ MUTATIONS = (
     ),
     Mutation(
         19,
-        "what is backfilled need not prove the snapshot",
+        "backfilled files are not verified against the snapshot",
         "ccf.ledger.snapshots.is_proven",
-        _yes,
+        _return_true,
         UnitTest(
             "stage.test_backfill",
             "test_files_that_do_not_prove_the_snapshot_are_not_moved_into_the_history",
@@ -1671,7 +1679,7 @@ MUTATIONS = (
     ),
     Mutation(
         27,
-        "snapshots are as far apart where entries are large",
+        "snapshot spacing ignores the entry size",
         "domain.nodes.volume_use.snapshot_spacing",
         lambda snapshots_spec, _check: snapshots_spec.tx_count,
         UnitTest(
@@ -1788,7 +1796,7 @@ MUTATIONS = (
         32,
         "every node without a record counts as the network's own",
         "domain.nodes.ownership.is_own_node",
-        _yes,
+        _return_true,
         UnitTest(
             "simulation.test_foreign_nodes", "test_the_operator_member_withdraws_its_proposal_to_remove_a_foreign_node"
         ),
@@ -1817,7 +1825,7 @@ def test_every_mutation_target_is_a_public_name() -> None:
 def test_every_mutation_names_an_existing_target_and_test() -> None:
     for mutation in MUTATIONS:
         resolve_name(f"{PACKAGE}.{mutation.target}")
-        if isinstance(test := mutation.shown_by, UnitTest):
+        if isinstance(test := mutation.caught_by, UnitTest):
             signature(test.function).bind_partial(**test.parameters)
 
 
@@ -1851,10 +1859,10 @@ def test_no_effect_deletes_a_volume() -> None:
 async def test_a_broken_rule_is_caught(mutation: Mutation, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "as it is").mkdir()
     (tmp_path / "broken").mkdir()
-    if isinstance(mutation.shown_by, UnitTest):
+    if isinstance(mutation.caught_by, UnitTest):
         await mutation.show(tmp_path / "as it is")
     else:
-        assert mutation.shown_by in scenarios.ALL, "test_scenarios.py shows that it ends well as it is"
+        assert mutation.caught_by in scenarios.ALL, "test_scenarios.py shows that it ends well as it is"
     mutation.apply(monkeypatch)
     with pytest.raises((AssertionError, NOT_RAISED)):
         await mutation.show(tmp_path / "broken")

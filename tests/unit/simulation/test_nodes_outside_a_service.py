@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.reasons import Reason
-from unit.simulation.scenarios import commits, ends_whole, kill, names, opened
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names, opened
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
@@ -29,7 +29,7 @@ def test_waiting_joiners_do_not_prevent_the_proof_of_a_quorum_loss(always_report
     kill(history, third)
     wait(history, 10)
     assert history.status.attempt is not None, history.status.message
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def replaying(snapshot=None):
@@ -88,7 +88,7 @@ def test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_ap
     history = opened(3, trusted=True)
     behind = next(name for name in names(history) if not history.process(name).leads)
     history.process(behind).slow = True
-    commits(history)
+    assert_writes_commit(history)
     volume = history.status.node(behind).volume
     history.ccf.replays_slowly = True
     kill(history)
@@ -100,4 +100,4 @@ def test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_ap
     assert results(history).count(CandidateResult.TIMED_OUT) == 2
     assert (history.status.reason, history.status.attempt.winner) == (Reason.APPROVAL_REQUIRED, None)
     finish(history, names(history))
-    ends_whole(history)
+    heal_and_assert_healthy(history)

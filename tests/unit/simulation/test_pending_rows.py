@@ -24,6 +24,6 @@ def test_the_row_of_a_joiner_that_terminates_before_the_vote_is_removed():
         history.reconcile()
         history.trust_and_remove()
 
-    assert history.is_whole()
+    assert history.is_healthy()
     assert pending_rows(history) == []
     assert history.status.required_action is None

@@ -12,9 +12,9 @@ from ccf_operator.api.spec import Rollout
 from ccf_operator.api.status import Phase
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.placement.arrivals import TENTATIVE_WAIT
-from unit.simulation.events import HARMLESS, events, happen
+from unit.simulation.events import HARMLESS, apply_events, events
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.scenarios import check_whole, kill, names, reconcile_until
+from unit.simulation.scenarios import assert_healthy_without_loss, kill, names, reconcile_until
 from unit.simulation.search import SEARCH
 from unit.simulation.zones import opened_in_zones
 
@@ -28,7 +28,7 @@ def finish(history):
         history.reconcile()
         history.pass_time(5)
         seen.append(history.spread())
-        if history.is_whole() and len(history.cluster.pods) == history.spec.nodes:
+        if history.is_healthy() and len(history.cluster.pods) == history.spec.nodes:
             return seen
     raise AssertionError(history.status.message)
 
@@ -160,7 +160,7 @@ def test_the_joiners_of_a_recovery_are_spread(spread):
     history = opened_in_zones(spread=spread)
     roll(history)  # Each zone now has two volumes.
     kill(history)
-    history.see_to_the_end()
+    history.run_to_completion()
     assert (history.status.recoveries, history.spread()) == (1, [1, 1, 1])
 
 
@@ -210,9 +210,9 @@ _EVERY_ZONE_HAS_ROOM = ("pass", "passes", "write", "kill", "delete", "accept", "
 @given(sequence=events(*_EVERY_ZONE_HAS_ROOM, most=30), spread=st.sampled_from(MODES), nodes=_NODES)
 def test_no_settled_network_has_a_majority_in_one_zone(sequence, spread, nodes):
     history = opened_in_zones(nodes, "abcabcabc", spread)
-    happen(history, sequence)
-    history.see_to_the_end(decides=True)
-    check_whole(history)
+    apply_events(history, sequence)
+    history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
     history.check_no_zone_has_a_majority()
 
 
@@ -221,7 +221,7 @@ def test_no_settled_network_has_a_majority_in_one_zone(sequence, spread, nodes):
 def test_after_any_fault_the_network_recovers_and_rebalances(sequence, spread, nodes, without):
     """A network that opens without zone c has a majority in one zone, which it must correct after that zone appears."""
     history = opened_in_zones(nodes, "abcabcabc", spread, without=without)
-    happen(history, sequence)
-    history.see_to_the_end(decides=True)
-    check_whole(history)
+    apply_events(history, sequence)
+    history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
     history.check_no_zone_has_a_majority()

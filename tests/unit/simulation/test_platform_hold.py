@@ -12,7 +12,14 @@ from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.status import Phase
 from unit.simulation.governed import GovernedHistory
 from unit.simulation.history import History
-from unit.simulation.scenarios import asked, check_whole, ends_whole, kill, names, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    heal_and_assert_healthy,
+    is_awaiting_members,
+    kill,
+    names,
+    reconcile_until,
+)
 
 SNP = {"attestation": {"snpSecurityPolicyFile": "/policy"}}
 
@@ -54,7 +61,7 @@ def recovered_on_virtual(kind=History):
 
 def test_a_new_service_on_snp_is_offered_to_the_members():
     history = created(NodePlatform.SEV_SNP)
-    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert history.requires_action(ActionKind.OPEN_SERVICE)
     assert condition(history) == ("True", "Reported")
 
 
@@ -90,7 +97,7 @@ def test_a_blocked_new_service_can_be_recreated_on_snp():
     history.settle()
     history.decide(Action.IGNORE, token=history.status.orphaned_volumes.token)
     history.settle()
-    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert history.requires_action(ActionKind.OPEN_SERVICE)
 
 
 def test_an_open_service_on_virtual_gets_only_a_warning():
@@ -99,7 +106,7 @@ def test_an_open_service_on_virtual_gets_only_a_warning():
     for record in history.status.nodes:  # as a previous operator release left them
         record.platform = None
     history.settle()
-    check_whole(history)
+    assert_healthy_without_loss(history)
     assert (names(history), history.status.opening_hold) == (before, None)
     assert condition(history) == ("False", "PlatformMismatch")
 
@@ -113,7 +120,7 @@ def test_a_recovery_on_virtual_is_blocked_until_a_new_attempt_runs_on_snp(wordin
     history.decide(Action.ABORT)
     history.settle()
     history.decide(Action.RESUME)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert condition(history) == ("True", "Reported")
 
 
@@ -123,17 +130,17 @@ def test_a_blocked_recovery_that_was_accepted_anyway_restarts_after_its_pods_are
     history.settle()
     assert_blocked(history)
     history.cluster.platform = NodePlatform.SEV_SNP
-    history.delete_as_told()
-    reconcile_until(history, lambda: asked(history))
-    ends_whole(history)
+    history.delete_pods_as_advised()
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    heal_and_assert_healthy(history)
 
 
 def test_a_blocked_recovery_continues_if_the_snp_settings_are_removed():
     history = recovered_on_virtual()
     history.spec = History().spec
     history.settle()
-    assert history.asks(ActionKind.ACCEPT_SERVICE)
-    ends_whole(history)
+    assert history.requires_action(ActionKind.ACCEPT_SERVICE)
+    heal_and_assert_healthy(history)
     assert (history.status.recoveries, condition(history)) == (1, ("False", "Virtual"))
 
 

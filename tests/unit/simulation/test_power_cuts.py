@@ -18,10 +18,10 @@ from hypothesis import strategies as st
 from ccf_operator.api.attempt_status import StandingCase
 from ccf_operator.api.node_status import NodePlatform
 from ccf_operator.api.reasons import Reason
-from unit.simulation.events import Event, event_sequence, happen
+from unit.simulation.events import Event, apply_events, event_sequence
 from unit.simulation.history import HOST_DATA, History
 from unit.simulation.power_events import DISASTERS, UNSYNCED
-from unit.simulation.scenarios import chosen
+from unit.simulation.scenarios import has_winner
 from unit.simulation.search import SEARCH
 from unit.simulation.unattended_recovery import assert_reopens
 
@@ -49,7 +49,7 @@ def _network(durability: str, platform: str, standing: bool) -> History:
     history.settle()
     history.write()
     history.settle()
-    assert history.is_whole(), history.status.message
+    assert history.is_healthy(), history.status.message
     return history
 
 
@@ -83,12 +83,12 @@ COUNTEREXAMPLES = {
 def test_disaster_loses_only_what_was_approved(name: str) -> None:
     durability, platform, standing, disaster = COUNTEREXAMPLES[name]
     history = network(durability, platform, standing=standing)
-    happen(history, event_sequence(disaster, "wait"))
+    apply_events(history, event_sequence(disaster, "wait"))
     assert history.status.reason == Reason.APPROVAL_REQUIRED
     committed = len(history.committed)
-    history.decide_as_told()
+    history.make_requested_decision()
     history.reconcile()
-    assert chosen(history)
+    assert has_winner(history)
     assert len(history.committed) < committed, "the disaster really loses transactions"
 
 
@@ -96,7 +96,7 @@ def test_disaster_loses_only_what_was_approved(name: str) -> None:
 @pytest.mark.parametrize("hosts", [TWO, ALL], ids=["two hosts", "all hosts"])
 def test_synchronous_network_reopens_after_a_reboot_without_approval_or_loss(hosts: int, how: int) -> None:
     history = network("Synchronous")
-    happen(history, event_sequence(("reboot", hosts, how)))
+    apply_events(history, event_sequence(("reboot", hosts, how)))
     committed = dict(history.committed)
     assert_reopens(history, None)
     assert history.committed == committed
@@ -105,10 +105,10 @@ def test_synchronous_network_reopens_after_a_reboot_without_approval_or_loss(hos
 def test_power_loss_after_the_candidates_have_synced_the_ledgers_needs_no_approval() -> None:
     history = network("None")
     history.ccf.replays_slowly = True
-    happen(history, event_sequence(("reboot after crash", ALL, 7)))
+    apply_events(history, event_sequence(("reboot after crash", ALL, 7)))
     history.ccf.replays_slowly = False
-    history.see_to_the_end()
-    assert history.is_whole(), history.status.message
+    history.run_to_completion()
+    assert history.is_healthy(), history.status.message
     history.check_nothing_is_lost()
 
 
@@ -126,7 +126,7 @@ def test_standing_approval_reopens_the_service(
     durability: str, platform: str, disaster: str, case: StandingCase
 ) -> None:
     history = network(durability, platform, standing=True)
-    happen(history, event_sequence(disaster))
+    apply_events(history, event_sequence(disaster))
     assert_reopens(history, case)
 
 
@@ -161,9 +161,9 @@ def test_random_disasters_lose_only_what_was_approved(name: str, seed: int) -> N
     ]
     note(f"{durability=}, {platform=}, {standing=}, {sequence=}")
     history = network(durability, platform, standing=standing)
-    happen(history, sequence)
-    history.see_to_the_end(rounds=8, decides=True)
-    if history.is_whole():
+    apply_events(history, sequence)
+    history.run_to_completion(rounds=8, decides=True)
+    if history.is_healthy():
         history.check_nothing_is_lost()
     else:
         assert history.status.next_step, (history.status.phase, history.status.reason, history.status.message)

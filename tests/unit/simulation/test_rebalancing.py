@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.placement_status import PlacementStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.steady_state import steady_network
-from unit.simulation.scenarios import commits, ends_whole, kill, names, reconcile_until
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names, reconcile_until
 from unit.simulation.zones import opened_in_zones
 
 MODES = ["Required", "Preferred"]
@@ -35,7 +35,7 @@ def run(history, reconciles=16, seconds=5):
     for _ in range(reconciles):
         history.reconcile()
         history.pass_time(seconds)
-        commits(history)
+        assert_writes_commit(history)
         assert 0 <= len(history.trusted_machines()) - history.spec.nodes <= 1
     return history.status.counters.next_node - before
 
@@ -110,11 +110,11 @@ def test_a_move_does_not_disturb_a_recovery():
     history = crowded()
     reconcile_until(history, lambda: history.status.placement.move is not None)
     kill(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     run_until_spread(history)
     assert history.status.recoveries == 1
 
 
 def run_until_spread(history):
-    reconcile_until(history, lambda: reason(history) == "Spread" and history.is_whole())
+    reconcile_until(history, lambda: reason(history) == "Spread" and history.is_healthy())
     assert (history.spread(), history.status.placement.move) == ([1, 1, 1], None)

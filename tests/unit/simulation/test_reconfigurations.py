@@ -15,11 +15,19 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import Verdict
 from unit.simulation.ccf_model import Process, majority_of
-from unit.simulation.events import Event, event_sequence, events, happen
+from unit.simulation.events import Event, apply_events, event_sequence, events
 from unit.simulation.history import History
 from unit.simulation.late_votes import requested_nodes
 from unit.simulation.running_service import backups, living, primary, wait
-from unit.simulation.scenarios import asked, check_whole, chosen, ends_whole, kill, opened, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    has_winner,
+    heal_and_assert_healthy,
+    is_awaiting_members,
+    kill,
+    opened,
+    reconcile_until,
+)
 from unit.simulation.search import SEARCH
 
 
@@ -66,13 +74,13 @@ def commit_unnoticed(history: History, unaware: Iterable[Process]) -> None:
 def recovers_unaided(history: History) -> None:
     """Check that only the members are asked for anything, and that the loss is never in doubt once it is reported."""
     seen = len(history.statuses)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
     statuses = history.statuses[seen:]
     kinds = {status.required_action.kind for status in statuses if status.required_action is not None}
     assert kinds <= {ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.ACCEPT_SERVICE}
     assert Reason.LOSS_DOUBTED not in {status.reason for status in statuses}
     assert {status.quorum.verdict for status in statuses if status.attempt is not None} == {Verdict.LOST}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert (history.status.recoveries, history.decisions) == (1, [])
 
 
@@ -134,7 +142,7 @@ def test_one_older_node_can_still_discard_an_unsigned_vote() -> None:
         wait(history)
     assert history.status.attempt is None
     assert history.status.required_action.kind is ActionKind.END_NODES
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -153,7 +161,7 @@ def test_no_recovery_starts_while_an_unresponsive_node_may_know_that_the_vote_co
     assert (history.status.attempt, history.status.quorum.verdict) == (None, Verdict.SUSPECTED)
     assert history.status.required_action.kind is ActionKind.FIX_NETWORK
     assert history.status.required_action.targets == [informed.pod]
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -165,7 +173,7 @@ def test_no_recovery_starts_while_a_partitioned_joiner_knows_that_the_vote_commi
     wait(history)
     assert history.status.attempt is None
     assert history.status.required_action.kind is ActionKind.FIX_NETWORK
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -176,7 +184,7 @@ def test_no_recovery_starts_when_a_survivor_learns_of_the_commit_after_the_prima
     for _ in range(3):
         history.reconcile()
     survivors[0].commit = len(survivors[0].log)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert (history.status.recoveries, history.status.history) == (0, [])
 
 
@@ -189,10 +197,10 @@ def test_no_winner_is_chosen_while_the_survivors_cannot_be_stopped() -> None:
         machine.cut = any(history.cluster.pods[p.pod].machine == machine.name for p in living(history))
     wait(history, rounds=12)
     assert history.status.attempt is not None
-    assert not chosen(history)
+    assert not has_winner(history)
     assert history.status.reason == Reason.LOSS_DOUBTED
     assert history.status.required_action.kind is ActionKind.RELEASE_MACHINES
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_the_joiners_volumes_count_when_the_primarys_volume_is_lost() -> None:
@@ -208,7 +216,7 @@ def test_the_joiners_volumes_count_when_the_primarys_volume_is_lost() -> None:
     kill(history, leader.pod)
     history.cluster.claims[history.status.node(leader.pod).volume].damage = 1
     volumes = {history.status.node(joiner.pod).volume for joiner in new}
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
     assert history.status.attempt.winner.volume in volumes
     recovers_unaided(history)
 
@@ -220,8 +228,8 @@ def test_approval_is_required_if_too_few_members_of_the_new_configuration_have_a
         joiner.slow = True
     vote_late(history, victim)
     history.cluster.claims[history.status.node(victim.pod).volume].damage = 1
-    reconcile_until(history, lambda: chosen(history) or history.status.reason == Reason.APPROVAL_REQUIRED)
-    assert not chosen(history)
+    reconcile_until(history, lambda: has_winner(history) or history.status.reason == Reason.APPROVAL_REQUIRED)
+    assert not has_winner(history)
 
 
 def can_continue(history: History) -> bool:
@@ -257,7 +265,7 @@ def test_recovery_starts_for_a_provable_loss_and_never_while_the_service_can_con
 ) -> None:
     history = waiting_joiners(nodes)
     for event in [*before, vote, *after]:
-        happen(history, [event])
+        apply_events(history, [event])
         assert history.status.attempt is None or not can_continue(history)
     history.heal()
     history.pass_time(1)
@@ -265,5 +273,5 @@ def test_recovery_starts_for_a_provable_loss_and_never_while_the_service_can_con
     wait(history, rounds=3)
     assert history.status.attempt is not None or not lost
     assert history.status.attempt is None or not can_continue(history)
-    history.see_to_the_end(decides=True)
-    check_whole(history)
+    history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)

@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action
-from unit.simulation.events import HARMLESS, PEOPLE, Event, event_sequence, events, happen
+from unit.simulation.events import ADMINISTRATOR_EVENTS, HARMLESS, Event, apply_events, event_sequence, events
 from unit.simulation.history import History
-from unit.simulation.scenarios import asked, chosen, kill, opened, reconcile_until
+from unit.simulation.scenarios import has_winner, is_awaiting_members, kill, opened, reconcile_until
 from unit.simulation.search import SEARCH
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
@@ -50,12 +50,12 @@ def shown(history: History) -> None:
 def approved(history: History) -> None:
     shown(history)
     history.decide(Action.APPROVE)
-    reconcile_until(history, lambda: chosen(history))
+    reconcile_until(history, lambda: has_winner(history))
 
 
 def awaited(history: History) -> None:
     approved(history)
-    reconcile_until(history, lambda: asked(history))
+    reconcile_until(history, lambda: is_awaiting_members(history))
 
 
 def accepted(history: History) -> None:
@@ -130,7 +130,7 @@ def phase(history: History) -> AttemptPhase | None:
     gone=st.integers(0, 3),
     back=st.lists(st.tuples(st.sampled_from([0, 0, 1, 2]), st.integers(0, 3)), min_size=1, max_size=3),
     apart=st.booleans(),
-    tail=events(*HARMLESS, *sorted(PEOPLE), least=0, most=20),
+    tail=events(*HARMLESS, *sorted(ADMINISTRATOR_EVENTS), least=0, most=20),
     of_two=st.sampled_from([Action.APPROVE, Action.ABORT]),
 )
 def test_returning_service_is_reported_and_nothing_is_lost_without_approval(
@@ -138,15 +138,15 @@ def test_returning_service_is_reported_and_nothing_is_lost_without_approval(
 ) -> None:
     history = opened(trusted=True)
     history.of_two = of_two
-    happen(history, [Event("believed gone", 3, gone)])
+    apply_events(history, [Event("believed gone", 3, gone)])
     point(history)
     history.check()
     if apart:
-        happen(history, [Event("partition", 1, 2)])
+        apply_events(history, [Event("partition", 1, 2)])
     for who, how in back:
-        happen(history, [Event("came back", who, how), Event("write", 1), Event("pass"), Event("write", 1)])
-    happen(history, tail)
-    history.see_to_the_end(decides=True)
-    assert history.is_whole(), (history.status.phase, history.status.reason, history.status.message)
+        apply_events(history, [Event("came back", who, how), Event("write", 1), Event("pass"), Event("write", 1)])
+    apply_events(history, tail)
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), (history.status.phase, history.status.reason, history.status.message)
     history.check_nothing_is_lost()
     history.check_is_settled()

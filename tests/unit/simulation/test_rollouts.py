@@ -12,12 +12,12 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import Phase
 from unit.simulation import scenarios
-from unit.simulation.events import event_sequence, happen
+from unit.simulation.events import apply_events, event_sequence
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGES, STORAGE_CLASSES
 from unit.simulation.platform_events import BROKEN_IMAGE
-from unit.simulation.scenarios import commits, ends_whole, kill, names
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
 
 NEW = IMAGES[1]
 
@@ -33,7 +33,7 @@ def phase_of(history: History) -> RolloutPhase | None:
 def serves_until_rolled_out(history: GovernedHistory, passes: int = 300) -> None:
     """Reconcile until the rollout completes, and check that a client write commits before each reconcile."""
     for _ in range(passes):
-        commits(history)
+        assert_writes_commit(history)
         history.reconcile()
         if phase_of(history) is RolloutPhase.COMPLETE:
             return
@@ -49,7 +49,7 @@ def test_new_image_replaces_all_nodes_while_clients_keep_committing(nodes: int) 
     assert images(history) == {NEW}
     assert not before & set(names(history))
     assert len(history.status.volumes) <= volumes + 1, "volumes of replaced nodes are used again"
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert history.status.recoveries == 0
 
 
@@ -60,21 +60,21 @@ def test_rollout_completes_despite_repeated_operator_crashes(effects: int) -> No
     history.correct_image(NEW)
     for number in range(300):
         history.reconcile(stop_after=effects if number % 3 else None)
-        commits(history)
+        assert_writes_commit(history)
     assert images(history) == {NEW}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @pytest.mark.exhaustive
 def test_rollout_completes_after_an_operator_crash_at_any_effect() -> None:
     for number in count():
         history = opened()
-        history.dies_after, history.leaves_late = number, number % 2 == 1
+        history.crashes_after, history.delays_pending_effects = number, number % 2 == 1
         history.correct_image(NEW)
         serves_until_rolled_out(history)
         history.settle()
         assert (images(history), history.status.recoveries) == ({NEW}, 0)
-        if history.dies_after is not None:
+        if history.crashes_after is not None:
             break
     assert number > 10, "so many effects have an end of the operator after them"
 
@@ -86,7 +86,7 @@ def test_rollout_completes_after_the_status_is_lost(passes: int) -> None:
     for _ in range(passes):
         history.reconcile()
     history.lose_status()
-    history.see_to_the_end()
+    history.run_to_completion()
     assert (images(history), history.status.recoveries) == ({NEW}, 0)
 
 
@@ -97,16 +97,16 @@ def test_pods_without_a_recorded_image_are_replaced_after_the_status_is_lost() -
     history.lose_status()
     history.settle()
     history.correct_image(NEW)
-    history.see_to_the_end()
+    history.run_to_completion()
     assert images(history) == {NEW}
 
 
 def test_join_failures_are_cleared_when_no_node_is_missing() -> None:
     history = opened(3)
     history.cluster.sticks.append(PodState.PULLING)
-    happen(history, event_sequence(("nodes", 0, 3), "pass", ("reject", 3, 0), "pass", "pass"))
+    apply_events(history, event_sequence(("nodes", 0, 3), "pass", ("reject", 3, 0), "pass", "pass"))
     assert history.status.join_failures is not None
-    happen(history, event_sequence(("nodes", 0, 2)))
+    apply_events(history, event_sequence(("nodes", 0, 2)))
     history.settle()
     assert history.status.join_failures is None
 
@@ -120,7 +120,7 @@ def test_node_is_replaced_on_request_and_its_volume_is_not_reused() -> None:
     serves_until_rolled_out(history)
     assert set(others) < set(names(history))
     assert named not in names(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     history.correct_image(NEW)
     history.reconcile()
     serves_until_rolled_out(history)
@@ -130,7 +130,7 @@ def test_node_is_replaced_on_request_and_its_volume_is_not_reused() -> None:
 def serves_for(history: GovernedHistory, minutes: int) -> None:
     for _ in range(3 * minutes):
         history.pass_time(20)
-        commits(history)
+        assert_writes_commit(history)
         history.reconcile()
 
 
@@ -175,7 +175,7 @@ def test_new_nodes_that_crash_or_lag_are_rolled_back(
     recover_without_repairs(history)
     assert revisions() == before
     history.spec = good
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_rollback_with_failing_nodes_stops_until_an_administrator_acts(wording) -> None:
@@ -193,7 +193,7 @@ def test_rollback_with_failing_nodes_stops_until_an_administrator_acts(wording) 
     assert history.status.join_failures == failures
     history.cluster.spoiled.clear()
     history.correct_image()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert images(history) == {IMAGES[0]}
 
 
@@ -237,7 +237,7 @@ def test_persistently_lagging_node_is_replaced_once(image: str) -> None:
     serves_for(history, minutes=15)
     assert no_better in names(history)
     history.correct_image()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_each_rollout_step_needs_one_member_proposal(wording) -> None:
@@ -250,20 +250,20 @@ def test_each_rollout_step_needs_one_member_proposal(wording) -> None:
     rollout = history.status.rollout
     assert rollout is not None
     assert (rollout.phase, rollout.generation, rollout.done) == (RolloutPhase.REPLACING_NODE, history.generation, 0)
-    assert history.asks(ActionKind.TRUST_OR_REMOVE_NODES)
+    assert history.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
     assert rollout.message == wording
     assert set(history.cluster.pods) == nodes, "nothing goes on while members do not answer"
     steps = 0
     while phase_of(history) is not RolloutPhase.COMPLETE:
         history.settle()
-        if history.asks(ActionKind.TRUST_OR_REMOVE_NODES):
+        if history.requires_action(ActionKind.TRUST_OR_REMOVE_NODES):
             steps += 1
             history.trust_and_remove()
-            commits(history)
+            assert_writes_commit(history)
         assert steps < 9, history.status.next_step
     assert steps == 4, "the last old node is the one through which the last new one joins: it goes by itself"
     assert images(history) == {NEW}
-    scenarios.ends_whole(history)
+    scenarios.heal_and_assert_healthy(history)
 
 
 def set_storage_class(history: History, name: str) -> None:
@@ -288,7 +288,7 @@ def test_unknown_storage_class_stops_the_rollout_until_it_is_changed(corrected: 
     assert (names(history), history.status.fallback) == (before, None)
     set_storage_class(history, corrected)
     serves_until_rolled_out(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     used = {history.cluster.pods[name].volume for name in names(history)}
     assert {history.cluster.claims[volume].storage_class for volume in used} == {corrected}
     mistyped = [name for name, claim in history.cluster.claims.items() if claim.storage_class == "fats"]
@@ -304,7 +304,7 @@ def test_broken_image_stops_the_rollout_and_failed_nodes_get_the_previous_image(
         history.reconcile()
     assert phase_of(history) is RolloutPhase.STOPPED
     assert history.status.phase is Phase.RUNNING
-    assert history.asks(ActionKind.END_ROLLOUT)
+    assert history.requires_action(ActionKind.END_ROLLOUT)
     assert "kubectl ccf rollout abort bank" in history.status.required_action.command
     assert len(names(history)) == 3
     kill(history, names(history)[-1])
@@ -313,7 +313,7 @@ def test_broken_image_stops_the_rollout_and_failed_nodes_get_the_previous_image(
     assert len(names(history)) == 3, "one that ends is replaced by one of before"
     assert images(history) == {IMAGES[0]}
     history.correct_image()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_rollout_continues_after_recovery_from_a_quorum_loss() -> None:
@@ -322,11 +322,11 @@ def test_rollout_continues_after_recovery_from_a_quorum_loss() -> None:
     while NEW not in images(history):
         history.reconcile()
     kill(history, *names(history)[:3])
-    history.see_to_the_end()
+    history.run_to_completion()
     assert history.status.recoveries == 1
     serves_until_rolled_out(history)
     assert images(history) == {NEW}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_nothing_is_replaced_while_the_rollout_is_paused() -> None:
@@ -342,7 +342,7 @@ def test_nothing_is_replaced_while_the_rollout_is_paused() -> None:
     history.roll_out(paused=False)
     history.reconcile()
     serves_until_rolled_out(history)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @pytest.mark.parametrize("nodes", [2, 3])
@@ -354,7 +354,7 @@ def test_node_removal_keeps_the_service_committing_while_a_follower_lags(nodes: 
     assert leader is not None
     late = [process for process in history.ccf.group(leader) if process is not leader][which]
     late.slow = True
-    commits(history, writes=30)
+    assert_writes_commit(history, writes=30)
     history.pass_time(6)
     history.reconcile()
     if nodes == 3:
@@ -363,9 +363,9 @@ def test_node_removal_keeps_the_service_committing_while_a_follower_lags(nodes: 
         history.spec = history.spec.model_copy(update={"nodes": nodes})
         history.generation += 1
     for _ in range(30):
-        commits(history)
+        assert_writes_commit(history)
         history.reconcile()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert len(names(history)) == nodes
 
 
@@ -377,7 +377,7 @@ def test_rollout_waits_while_a_node_is_missing() -> None:
     for _ in range(20):
         history.reconcile()
     assert phase_of(history) is RolloutPhase.WAITING
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert images(history) == {NEW}
 
 
@@ -421,7 +421,7 @@ def test_recovery_uses_the_previous_image_when_the_new_image_has_never_run(image
     assert images(history) == {IMAGES[0]}
     history.check_nothing_is_lost()
     history.correct_image(NEW)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert images(history) == {NEW}, "the rollout goes on after the recovery"
 
 

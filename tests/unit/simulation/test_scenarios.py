@@ -10,8 +10,8 @@ from unit.simulation.scenarios import ALL, Scenario, the_winners_disk_fills
 
 @pytest.mark.parametrize("scenario", ALL, ids=lambda scenario: scenario.__name__)
 def test_scenario_reaches_its_expected_state(scenario: Scenario, wording) -> None:
-    if (told := scenario()) is not None:
-        assert told == wording
+    if (reported := scenario()) is not None:
+        assert reported == wording
 
 
 def _submit_shares(history: History) -> None:

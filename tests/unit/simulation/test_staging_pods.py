@@ -16,9 +16,15 @@ from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain import effects as fx
 from ccf_operator.model import names
 from unit.simulation import scenarios
-from unit.simulation.events import HAPPENS, HARMLESS, events, happen
+from unit.simulation.events import EVENT_HANDLERS, HARMLESS, apply_events, events
 from unit.simulation.history import History
-from unit.simulation.scenarios import check_whole, ends_whole, kill, opened, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    heal_and_assert_healthy,
+    kill,
+    opened,
+    reconcile_until,
+)
 from unit.simulation.search import SEARCH
 from unit.simulation.staging import staging_pods_enabled
 
@@ -46,15 +52,15 @@ def _with_delayed_creation():
 
 
 SELECTED = (
-    scenarios.a_candidates_pod_is_gone_before_its_end_was_seen,
+    scenarios.a_candidate_pod_vanishes_before_its_exit_is_observed,
     scenarios.a_claim_is_deleted_in_the_middle_of_a_recovery,
-    scenarios.a_corrected_spec_is_taken_up_by_what_never_started,
+    scenarios.unstarted_pods_get_the_corrected_spec,
     scenarios.a_drill_whose_operator_dies_at_every_effect,
-    scenarios.a_long_ledger_has_rotted_where_ccf_does_not_read,
-    scenarios.a_node_comes_back_before_its_volumes_candidate_was_made,
-    scenarios.an_old_status_is_put_back_when_all_have_ended,
+    scenarios.ledger_is_corrupt_where_ccf_does_not_read,
+    scenarios.node_returns_before_its_candidate_is_created,
+    scenarios.stale_status_is_restored_after_all_nodes_exit,
     scenarios.candidates_are_evicted_before_they_start,
-    scenarios.pods_of_a_recovery_never_become,
+    scenarios.recovery_pods_never_start,
     scenarios.the_status_is_lost_before_anything_was_recovered,
 )
 """The fixed histories that depend most on how pods start. With CCF_SOAK, all of them run."""
@@ -75,22 +81,22 @@ def test_random_history_recovers_and_loses_nothing(sequence, nodes, long_ledgers
     with staging_pods_enabled():
         history = opened(nodes, trusted=True)
         history.cluster.has_long_ledgers = long_ledgers
-        happen(history, sequence)
-        history.see_to_the_end()
+        apply_events(history, sequence)
+        history.run_to_completion()
         if history.needs_approval():
-            history.see_to_the_end(decides=True)
-        check_whole(history)
+            history.run_to_completion(decides=True)
+        assert_healthy_without_loss(history)
 
 
 @settings(SEARCH, max_examples=SEARCH.max_examples // 2 + 1)
-@given(sequence=events(*HAPPENS), nodes=st.sampled_from([1, 3, 3]))
+@given(sequence=events(*EVENT_HANDLERS), nodes=st.sampled_from([1, 3, 3]))
 def test_random_history_with_data_loss_ends_healthy_or_with_a_next_step(sequence, nodes):
     with staging_pods_enabled():
         history = opened(nodes)
-        happen(history, sequence)
-        history.see_to_the_end(decides=True)
-        assert history.is_whole() or history.status.next_step
-        if history.is_whole():
+        apply_events(history, sequence)
+        history.run_to_completion(decides=True)
+        assert history.is_healthy() or history.status.next_step
+        if history.is_healthy():
             history.check_nothing_is_lost()
 
 
@@ -101,13 +107,13 @@ def test_the_operator_can_crash_after_every_effect(killed):
     start = opened()
     for number in count():
         history = copy.deepcopy(start)
-        history.dies_after, history.leaves_late = number, number % 2 == 1
+        history.crashes_after, history.delays_pending_effects = number, number % 2 == 1
         kill(history, *scenarios.names(history)[:killed])
-        history.see_to_the_end()
-        history.do_late()
-        ends_whole(history)
+        history.run_to_completion()
+        history.apply_delayed_effects()
+        heal_and_assert_healthy(history)
         assert history.status.recoveries == (killed == 3)
-        if history.dies_after is not None:
+        if history.crashes_after is not None:
             break
     assert number > 10
 
@@ -127,7 +133,7 @@ def test_each_step_is_recorded_before_the_next_one_takes_effect():
             if isinstance(effect, fx.CreateNode | fx.UngatePod):
                 seen.append((type(effect), record.staging.report is not None, record.has_own_pod))
     assert seen == [(fx.CreateNode, True, False), (fx.UngatePod, True, True)]
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @staging_pods_enabled()
@@ -136,12 +142,12 @@ def test_a_node_that_is_stopped_while_staging_never_starts():
     _scale(history, 1)
     history.refused = frozenset({fx.CreateNode, fx.DeletePod})
     reconcile_until(history, lambda: history.status.node(joiner).stop is not None)
-    history.do_late()
+    history.apply_delayed_effects()
     assert joiner in history.cluster.pods
     for _ in range(3):
         history.reconcile()
     assert not history.status.node(joiner).has_own_pod
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert joiner not in history.ccf.processes
 
 
@@ -151,8 +157,8 @@ def test_a_late_request_does_not_start_a_node_that_was_already_dropped():
     _scale(history, 1)
     history.refused = frozenset({fx.CreateNode})
     reconcile_until(history, lambda: history.status.node(joiner) is None)
-    history.do_late()
-    ends_whole(history)
+    history.apply_delayed_effects()
+    heal_and_assert_healthy(history)
     assert joiner not in history.ccf.processes
 
 
@@ -163,7 +169,7 @@ def test_deleting_a_finished_staging_pod_proves_that_ccf_never_ran():
     history.reconcile()
     ended = history.status.node(joiner).ended
     assert (ended.evidence, ended.unseen) == (TerminationEvidence.NEVER_STARTED, False)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @staging_pods_enabled()
@@ -174,7 +180,7 @@ def test_a_second_start_on_a_generation_does_not_prove_that_the_first_process_ex
     # The node's pod is deleted by force, and etcd is restored to the time before it was created.
     del history.cluster.pods[joiner]
     history.cluster.pods[staging.name] = staging
-    history.put_back_this(restored)
+    history.restore_status(restored)
     reconcile_until(history, lambda: history.status.node(joiner).ended is not None)
     ended = history.status.node(joiner).ended
     assert (ended.never_ran, ended.exit_code, ended.unseen) == (NeverRan.STAGE_FAILED, ExitCode.CLAIMED, True)
@@ -185,10 +191,10 @@ def test_a_restored_status_finds_the_pod_that_followed_the_staging_pod():
     history, joiner = _with_joiner(lambda record: record.pod_uid is not None)
     restored = history.status
     reconcile_until(history, lambda: names.staging_pod(joiner) not in history.cluster.pods)
-    history.put_back_this(restored)
+    history.restore_status(restored)
     history.reconcile()
     assert history.status.node(joiner).pod_uid == history.cluster.pods[joiner].uid
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert joiner in scenarios.names(history)
 
 
@@ -199,7 +205,7 @@ def test_a_lost_status_is_rebuilt_while_a_node_starts(reconciles):
     for _ in range(reconciles):
         history.reconcile()
     history.lose_status()
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert all(record.staging is not None for record in history.status.nodes)
 
 
@@ -210,8 +216,8 @@ def test_a_network_can_be_deleted_and_adopted_while_a_node_starts(reconciles):
     for _ in range(reconciles):
         history.reconcile()
     history.delete_and_apply()
-    history.see_to_the_end(decides=True)
-    check_whole(history)
+    history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
 
 
 @staging_pods_enabled()
@@ -226,7 +232,7 @@ def test_a_node_is_not_terminated_while_a_second_staging_pod_runs():
     history.settle()
     assert history.cluster.pods[names.staging_pod(joiner)].machine is not None
     assert joiner in [record.name for record in history.status.live_nodes()]
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @staging_pods_enabled()
@@ -242,7 +248,7 @@ def test_a_candidate_is_staged_again_if_an_earlier_node_turns_out_to_be_running(
     history.reconcile()
     assert history.status.node(candidate).stop is StopReason.ENDED
     history.status.node(old.name).ended = proof
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert candidate not in history.ccf.processes
 
 
@@ -254,7 +260,7 @@ def test_the_staging_pod_keeps_a_deleted_pvc_until_the_nodes_pod_is_scheduled():
     reconcile_until(history, lambda: history.status.node(joiner).state is PodState.UNSCHEDULED)
     history.reconcile()
     assert names.staging_pod(joiner) in history.cluster.pods
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @staging_pods_enabled()
@@ -264,7 +270,7 @@ def test_a_refused_node_pod_is_reported_for_its_candidate():
     reconcile_until(history, lambda: any(pod.is_staging for pod in history.cluster.pods.values()))
     history.refused = frozenset({fx.CreateNode})
     reconcile_until(history, lambda: history.status.attempt.candidates[0].stage is CandidateStage.REFUSED)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_each_node_keeps_the_kind_of_pod_that_it_was_planned_with():
@@ -272,5 +278,5 @@ def test_each_node_keeps_the_kind_of_pod_that_it_was_planned_with():
     with staging_pods_enabled():
         reconcile_until(history, lambda: history.status.nodes)
     _scale(history, 3)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert [record.staging is not None for record in history.status.nodes] == [True, False, False]

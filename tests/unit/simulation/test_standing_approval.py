@@ -15,7 +15,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.steady_state import steady_network
 from unit.simulation.history import History
-from unit.simulation.scenarios import chosen, opened
+from unit.simulation.scenarios import has_winner, opened
 from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
 
 ALL_VERIFIED = {"allVolumesVerified": True}
@@ -51,12 +51,12 @@ def destroy(history: History, *hosts: str, tainted_after: float = 60) -> None:
     history.reconcile()
     history.pass_time(tainted_after)
     for host in hosts:
-        history.cluster.give_up(host, deleted=False, lingers=False)
+        history.cluster.declare_host_lost(host, deleted=False, lingers=False)
 
 
 def assert_refused(history: History, why: str) -> None:
     wait_for_choice(history)
-    assert not chosen(history)
+    assert not has_winner(history)
     assert "The standing approval does not apply." in history.status.message
     assert why in history.status.message
 
@@ -96,7 +96,7 @@ def test_service_reopens_after_two_hosts_are_destroyed(then_deleted: bool) -> No
     destroy(history, "m0", "m1")
     history.reconcile()
     for host in ("m0", "m1") if then_deleted else ():
-        history.cluster.give_up(host, deleted=True, lingers=False)
+        history.cluster.declare_host_lost(host, deleted=True, lingers=False)
     assert_reopens(history, StandingCase.OUT_OF_SERVICE)
 
 
@@ -112,7 +112,7 @@ def test_time_spent_in_the_recovery_does_not_count_towards_the_rpo() -> None:
     history = network()
     destroy(history, "m0", "m1")
     history.settle(8)
-    assert not chosen(history)
+    assert not has_winner(history)
     history.pass_time(3600)
     assert_reopens(history, StandingCase.OUT_OF_SERVICE)
 
@@ -165,8 +165,8 @@ def test_each_case_must_be_enabled() -> None:
 def test_deleted_nodes_of_a_partitioned_majority_are_not_approved() -> None:
     history = network()
     for host in ("m0", "m1"):
-        history.cluster.lose_sight(host)
-        history.cluster.give_up(host, deleted=True, lingers=False)
+        history.cluster.disconnect_host(host)
+        history.cluster.declare_host_lost(host, deleted=True, lingers=False)
     let_survivor_lag(history)
     assert_refused(history, "was deleted, which does not prove that it is powered off")
 
@@ -185,7 +185,7 @@ def test_time_until_the_taint_counts_towards_the_rpo() -> None:
     """The majority keeps committing after the operator has lost sight of it."""
     history = network()
     for host in ("m0", "m1"):
-        history.cluster.lose_sight(host)
+        history.cluster.disconnect_host(host)
     history.reconcile()
     let_survivor_lag(history)
     history.pass_time(600)
@@ -224,7 +224,7 @@ def test_unread_volume_on_a_host_without_the_taint_is_not_approved() -> None:
 def test_node_that_may_be_running_is_not_approved() -> None:
     history = network()
     reboot(history, "m0", "m1")
-    history.cluster.lose_sight("m2")
+    history.cluster.disconnect_host("m2")
     assert_refused(history, "may still be running")
 
 
@@ -275,7 +275,7 @@ def test_adoption_is_not_approved() -> None:
     reboot(history, "m0", "m1", "m2")
     history.delete_and_apply()
     history.settle()
-    history.decide_as_told()
+    history.make_requested_decision()
     assert_refused(history, "adopted or restored")
 
 
@@ -285,7 +285,7 @@ def test_administrator_can_approve_what_the_standing_approval_does_not_cover() -
     assert_refused(history, "exceeds the RPO")
     history.decide(Action.APPROVE)
     history.reconcile()
-    assert chosen(history)
+    assert has_winner(history)
     assert history.status.attempt.approval.standing is None
 
 

@@ -15,7 +15,7 @@ from ccf_operator.ccf.node_client import SnapshotRefused
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.controller.execute.refused_effects import RefusedEffects
 from ccf_operator.domain.effects import CreateSnapshot
-from unit.simulation.events import HARMLESS, events, happen
+from unit.simulation.events import HARMLESS, apply_events, events
 from unit.simulation.faulty_endpoints import (
     BUSY,
     ENDPOINTS,
@@ -33,7 +33,7 @@ from unit.simulation.faulty_endpoints import (
     opened,
 )
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.scenarios import check_whole, kill, names, reconcile_until
+from unit.simulation.scenarios import assert_healthy_without_loss, kill, names, reconcile_until
 from unit.simulation.search import SEARCH
 
 
@@ -75,17 +75,17 @@ FAULT = st.tuples(st.integers(-1, 5), st.sampled_from(ENDPOINTS), st.sampled_fro
 
 def finish(history):
     """Check that the network is healthy or reports a fault, and that it becomes healthy once the faults are removed."""
-    history.see_to_the_end(rounds=6)
+    history.run_to_completion(rounds=6)
     history.run_for(100, step=10)
-    if not history.is_whole() and not history.reported():
-        history.see_to_the_end(decides=history.needs_approval())
+    if not history.is_healthy() and not history.reported():
+        history.run_to_completion(decides=history.needs_approval())
         history.run_for(100, step=10)
     history.check_no_silent_stall()
     history.faults.clear()
-    history.see_to_the_end()
+    history.run_to_completion()
     if history.needs_approval():
-        history.see_to_the_end(decides=True)
-    check_whole(history)
+        history.run_to_completion(decides=True)
+    assert_healthy_without_loss(history)
     assert not history.status.unexpected_answers
 
 
@@ -103,7 +103,7 @@ def test_faulty_endpoints_break_no_rule_and_cause_no_silent_stall(situation, nod
         history.inject(Fault(running[pick % len(running)] if running and pick >= 0 else EVERY_NODE, endpoint, answer))
         history.reconcile()
         if situation is not creation:  # Events kill nodes, and a service that was never open cannot be recovered.
-            happen(history, sequence)
+            apply_events(history, sequence)
     finish(history)
 
 
@@ -164,8 +164,8 @@ def test_a_failing_request_to_the_primary_is_reported_across_a_restart(endpoint)
     history.reconcile()
     assert history.reported() == before
     history.faults.clear()
-    history.see_to_the_end()
-    check_whole(history)
+    history.run_to_completion()
+    assert_healthy_without_loss(history)
 
 
 def test_the_clock_and_the_status_stay_while_the_message_changes_or_a_poll_is_late():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from unit.simulation.history import History
-from unit.simulation.scenarios import ends_whole, kill, names, opened
+from unit.simulation.scenarios import heal_and_assert_healthy, kill, names, opened
 
 
 def cordon_all_but(history: History, *machines: str | None) -> None:
@@ -33,7 +33,7 @@ def test_unschedulable_first_node_is_recreated_on_the_same_pvc() -> None:
         made |= unscheduled(history)
     assert (len(made), len(unscheduled(history))) == (8, 1)
     assert len(history.cluster.claims) == 1
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_unschedulable_joiner_is_recreated_without_accumulating_pvcs() -> None:
@@ -63,7 +63,7 @@ def test_unschedulable_candidate_is_recreated_without_changing_the_approval_toke
         history.reconcile()
         assert (history.status.attempt.phase, history.status.attempt.token) == asked
     assert len(unscheduled(history) - before) == 2
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 def test_unschedulable_replacement_does_not_fail_a_paused_rollout() -> None:

@@ -15,7 +15,14 @@ from ccf_operator.domain.protection.write_check import RETRY_AFTER
 from unit.simulation import governed
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import COPYING_RUNTIME, IMAGES
-from unit.simulation.scenarios import check_whole, ends_whole, kill, names, opened, reconcile_until
+from unit.simulation.scenarios import (
+    assert_healthy_without_loss,
+    heal_and_assert_healthy,
+    kill,
+    names,
+    opened,
+    reconcile_until,
+)
 
 SHARING_RUNTIME = "gvisor"
 
@@ -53,13 +60,13 @@ def assert_blocked(history):
 
 def test_a_sharing_runtime_is_checked_before_the_opening_and_before_a_recovery():
     history = History(pods={"runtimeClassName": SHARING_RUNTIME})
-    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.OPEN_SERVICE))
     assert results(history) == {WriteCheckResult.FOUND}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     kill(history)
-    reconcile_until(history, lambda: history.asks(ActionKind.ACCEPT_SERVICE))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.ACCEPT_SERVICE))
     assert results(history) == {WriteCheckResult.FOUND}
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert recoverable(history) == ("True", "VolumesPresent")
 
 
@@ -71,7 +78,7 @@ def test_a_copying_runtime_blocks_a_new_service_until_the_risk_is_accepted(wordi
     assert f"{history.status.message}\n{history.status.next_step}" == wording
     change(history, "recovery", allow_unverified_volumes=True)
     history.settle()
-    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert history.requires_action(ActionKind.OPEN_SERVICE)
     assert recoverable(history) == ("False", "LedgerNotOnVolume")
 
 
@@ -87,7 +94,7 @@ def test_a_later_check_that_cannot_run_does_not_clear_a_missing_ledger():
 def test_a_refused_check_does_not_block_the_opening_and_is_repeated():
     history = History(1, pods={"runtimeClassName": SHARING_RUNTIME})
     history.refused = frozenset({CheckWrites})
-    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.OPEN_SERVICE))
     history.open()
     history.settle()
     assert recoverable(history) == ("Unknown", "LedgerUnchecked")
@@ -101,7 +108,7 @@ def test_a_refused_check_does_not_block_the_opening_and_is_repeated():
 def test_a_check_that_cannot_run_is_reported_before_the_opening(mode, cause):
     history = History(1, pods={"runtimeClassName": SHARING_RUNTIME}, storage={"accessMode": mode})
     history.refused = frozenset({CheckWrites})
-    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.OPEN_SERVICE))
     assert (recoverable(history), history.status.opening_hold) == (("False", "LedgerUnchecked"), None)
     assert cause in next(one.message for one in history.status.conditions if one.type == "Recoverable")
 
@@ -109,9 +116,9 @@ def test_a_check_that_cannot_run_is_reported_before_the_opening(mode, cause):
 def test_an_exclusive_volume_is_reported_as_unchecked(wording):
     history = History(1, pods={"runtimeClassName": SHARING_RUNTIME}, storage={"accessMode": "ReadWriteOncePod"})
     history.settle()
-    assert history.asks(ActionKind.OPEN_SERVICE)
+    assert history.requires_action(ActionKind.OPEN_SERVICE)
     assert history.status.message == wording
-    ends_whole(history)
+    heal_and_assert_healthy(history)
     assert recoverable(history) == ("Unknown", "LedgerUnchecked")
 
 
@@ -126,7 +133,7 @@ def test_a_recovery_into_a_copying_runtime_is_blocked_and_can_be_repeated_withou
     history.decide(Action.ABORT)
     history.settle()
     history.decide(Action.RESUME)
-    ends_whole(history)
+    heal_and_assert_healthy(history)
 
 
 @pytest.mark.parametrize(("start", "nodes"), [(opened, 1), (opened, 3), (governed.opened, 3)])
@@ -143,7 +150,7 @@ def test_a_rollout_to_a_sharing_runtime_completes():
     history = governed.opened()
     change(history, "pods", runtime_class_name=SHARING_RUNTIME)
     run(history, 60)
-    check_whole(history)
+    assert_healthy_without_loss(history)
     assert runtimes(history) == [SHARING_RUNTIME] * 3
 
 
@@ -164,7 +171,7 @@ def test_an_open_service_on_a_copying_runtime_is_only_reported_and_can_be_rolled
     before = names(history)
     history.open()
     history.settle()
-    assert (history.is_whole(), names(history)) == (True, before)
+    assert (history.is_healthy(), names(history)) == (True, before)
     assert recoverable(history) == ("False", "LedgerNotOnVolume")
     history.correct_image(IMAGES[1])
     run(history, 25)
@@ -202,7 +209,7 @@ def lose_two_of_three(**spec):
 def assert_kept(history, survivor):
     assert (names(history), history.status.node(survivor).stop, history.status.attempt) == ([survivor], None, None)
     assert_blocked(history)
-    assert history.asks(ActionKind.END_NODES)
+    assert history.requires_action(ActionKind.END_NODES)
 
 
 @pytest.mark.parametrize("recovery", [{}, {"mode": "Manual"}, {"mode": "Disabled"}, {"allowUnverifiedVolumes": True}])
@@ -243,7 +250,7 @@ def test_a_survivor_with_an_unchecked_volume_is_fenced():
 def test_an_attempt_is_abandoned_if_the_check_of_an_unfenced_survivor_fails_later():
     history = History(pods={"runtimeClassName": COPYING_RUNTIME})
     history.refused = frozenset({CheckWrites})
-    reconcile_until(history, lambda: history.asks(ActionKind.OPEN_SERVICE))
+    reconcile_until(history, lambda: history.requires_action(ActionKind.OPEN_SERVICE))
     history.open()
     history.settle()
     *others, survivor = names(history)

@@ -5,18 +5,20 @@ from __future__ import annotations
 from ccf_operator.api.attempt_status import AttemptPhase, StandingCase
 from ccf_operator.api.reasons import Reason
 from unit.simulation.history import History
-from unit.simulation.scenarios import check_whole, chosen, reconcile_until
+from unit.simulation.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
 
 
 def wait_for_choice(history: History) -> None:
     """Reconcile until the attempt has a winner or asks for approval."""
-    reconcile_until(history, lambda: chosen(history) or history.status.reason == Reason.APPROVAL_REQUIRED, passes=200)
+    reconcile_until(
+        history, lambda: has_winner(history) or history.status.reason == Reason.APPROVAL_REQUIRED, passes=200
+    )
 
 
 def assert_reopens(history: History, case: StandingCase | None) -> None:
     """Check that only the members have to act. Failed hosts stay down."""
     wait_for_choice(history)
-    assert chosen(history), history.status.message
+    assert has_winner(history), history.status.message
     reconcile_until(history, lambda: history.status.attempt.phase is AttemptPhase.AWAITING_MEMBERS, passes=200)
     history.accept()
     history.submit_shares()
@@ -24,4 +26,4 @@ def assert_reopens(history: History, case: StandingCase | None) -> None:
     approval = history.status.history[0].approval
     assert (approval.standing if approval is not None else None) is case
     assert history.decisions == []
-    check_whole(history)
+    assert_healthy_without_loss(history)

@@ -152,7 +152,7 @@ def _opened(nodes, zones, spread, hosts, without):
     history.settle()
     history.open()
     history.settle()
-    assert history.is_whole(), history.status.message
+    assert history.is_healthy(), history.status.message
     return history
 
 

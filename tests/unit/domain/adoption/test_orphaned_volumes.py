@@ -23,7 +23,7 @@ def deleted_and_applied_again() -> World:
     world.write(7)
     world.settle()
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     return world
 
@@ -79,7 +79,7 @@ def test_adoption_recovers_the_most_recently_opened_service() -> None:
     world.settle()
     second = world.service
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     world.decide(Action.ADOPT, token(world))
     world.settle()
@@ -100,7 +100,7 @@ def test_generations_of_an_interrupted_attempt_are_checked_but_not_used_as_the_b
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     world.decide(Action.ADOPT, token(world))
     world.step()
@@ -115,7 +115,7 @@ def test_too_few_adopted_volumes_need_approval() -> None:
     world.delete()
     for name in sorted(world.claims)[1:]:
         del world.claims[name]
-    world.create_again()
+    world.recreate()
     world.settle()
     world.decide(Action.ADOPT, token(world))
     world.settle()
@@ -133,7 +133,7 @@ def test_adoption_requires_approval_if_node_terminations_were_not_observed() -> 
     world.write(7)
     world.settle()
     world.pods.clear()
-    world.create_again()
+    world.recreate()
     world.settle()
     world.decide(Action.ADOPT, token(world))
     world.settle()
@@ -145,7 +145,7 @@ def test_adoption_removes_pods_left_by_the_deleted_network() -> None:
     world = World().running()
     left = set(world.pods)
     world.kill(*world.living())
-    world.create_again()
+    world.recreate()
     world.settle()
     assert set(world.pods) == left
     world.decide(Action.ADOPT, token(world))
@@ -198,7 +198,7 @@ def test_service_known_only_from_the_identity_config_map_requires_an_ignore_deci
 
 def test_published_identity_newer_than_the_status_requires_an_ignore_decision() -> None:
     world = with_only_published_identity()
-    world.history.put_back_this(world.history.statuses[0])
+    world.history.restore_status(world.history.statuses[0])
     world.settle()
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "StatusOutdated")
     assert ignore_starts_new_service(world)
@@ -279,7 +279,7 @@ def test_volumes_that_never_held_an_open_service_can_only_be_ignored() -> None:
     world = World()
     world.settle()
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     assert "Adopt" not in world.status.next_step
     decision = world.decide(Action.ADOPT, token(world))
@@ -366,7 +366,7 @@ def test_volumes_without_annotations_are_scanned() -> None:
     key = world.service.key
     world.delete()
     world.forget_annotations()
-    world.create_again()
+    world.recreate()
     world.settle()
     assert {v.service for v in orphaned_volumes(world).volumes} == {key}
     assert (world.pods, world.scanners) == ({}, {}), "what has served is removed"
@@ -381,7 +381,7 @@ def test_volume_without_an_opened_service_is_scanned_once_and_can_be_ignored(wor
     world = World()
     world.settle()
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     read = set(world.scanners)
     assert len(read) == len(world.claims)
@@ -401,7 +401,7 @@ def test_token_is_withheld_until_every_scan_has_finished_or_failed(wording) -> N
     world.forget_annotations()
     dark = world.machines[world.claims[min(world.claims)].machine or ""]
     dark.cut = True
-    world.create_again()
+    world.recreate()
     world.settle()
     assert [volume.being_read for volume in orphaned_volumes(world).volumes] == [True, False, False]
     assert orphaned_volumes(world).token is None
@@ -459,7 +459,7 @@ def outdated(world: World) -> World:
     world.write(5)
     world.settle()
     world.kill(*world.living())
-    world.history.put_back_this(before)
+    world.history.restore_status(before)
     world.settle()
     return world
 

@@ -51,8 +51,8 @@ def test_annotations_change_only_after_the_attempt_succeeds() -> None:
     assert world.annotations == before
     world.accept()
     world.settle()
-    said = {annotation_of(world, name).recovery_count for name in world.annotations}
-    assert said == {1}
+    reported = {annotation_of(world, name).recovery_count for name in world.annotations}
+    assert reported == {1}
 
 
 def test_deletion_records_the_high_water_mark_and_the_disk_state() -> None:
@@ -98,7 +98,7 @@ def test_final_flag_is_cleared_when_recovery_of_adopted_volumes_begins() -> None
     world = World().running()
     world.delete()
     assert {annotation_of(world, name).final for name in world.claims} == {True}
-    world.create_again()
+    world.recreate()
     world.settle()
     assert world.status.orphaned_volumes is not None
     world.decide(Action.ADOPT, world.status.orphaned_volumes.token or "")

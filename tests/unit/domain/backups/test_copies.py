@@ -55,8 +55,8 @@ def test_recovery_interrupts_a_copy_without_counting_as_a_failure() -> None:
 
 
 def test_copier_report_is_recorded_in_the_status() -> None:
-    said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
-    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said)))
+    reported = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
+    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(reported)))
     assert condition(plan) == ("True", "Copied")
     assert condition(plan, BackupCondition.VERIFIED) == ("True", "Whole")
     assert (plan.status.tx_id, plan.status.bytes, plan.status.sent_bytes) == (TxID(2, 90), 100, 10)
@@ -72,8 +72,8 @@ def test_a_retention_failure_is_recorded_apart_from_other_warnings(failed):
 
 
 def test_copy_that_fails_verification_is_complete_but_damaged() -> None:
-    said = BackupReport(TxID(2, 90), verified=False, problem="ledger_1-42.committed is gone")
-    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(said), code=1))
+    reported = BackupReport(TxID(2, 90), verified=False, problem="ledger_1-42.committed is gone")
+    plan = decide(CCFBackupStatus(attempts=1), backup_pod(dump_report(reported), code=1))
     assert condition(plan) == ("True", "Copied")
     assert condition(plan, BackupCondition.VERIFIED) == ("False", "Damaged")
 
@@ -124,9 +124,9 @@ def test_rejected_copier_pod_is_reported_and_retried_after_a_delay() -> None:
 
 
 def test_events_are_emitted_for_completion_and_for_each_failure() -> None:
-    said = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
+    reported = BackupReport(TxID(2, 90), 1, "key", bytes=100, sent_bytes=10, verified=True)
     copying = CCFBackupStatus(attempts=1)
-    done = decide(copying, backup_pod(dump_report(said))).status
+    done = decide(copying, backup_pod(dump_report(reported))).status
     assert [one.reason for one in backup_events(copying, done)] == ["Copied", "Whole"]
     assert backup_events(done, done) == []
     failed = decide(copying, backup_pod("gone", code=1)).status
@@ -153,10 +153,10 @@ def test_missing_network_or_exclusive_volume_is_reported_as_the_reason() -> None
 
 def test_copier_that_found_damage_is_kept_until_the_network_records_it_or_time_runs_out(wording) -> None:
     found = backup_pod(dump_report(BackupReport(problem="damaged", damage="ledger_1-9")), code=1, claim="v-n1")
-    begun, told = decide().status, network()
-    told.volumes[1].check = LedgerCheck(at=START, generation=0, damage="ledger_1-9")
+    begun, reported = decide().status, network()
+    reported.volumes[1].check = LedgerCheck(at=START, generation=0, damage="ledger_1-9")
     assert decide(begun, found, now=30) == BackupPlan(begun)
-    for plan in (decide(begun, found, now=30, network=told), decide(begun, found, now=600)):
+    for plan in (decide(begun, found, now=30, network=reported), decide(begun, found, now=600)):
         assert plan.delete == (found,)
         assert "ledger_1-9" in plan.status.conditions[0].message
         assert plan.status.conditions[0].message == wording

@@ -15,7 +15,19 @@ from ccf_operator.domain.observation import ContainerView, PersistentVolumeView,
 from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
 from ccf_operator.model.labels import ROLE, Role
-from unit.domain.given import UID, attempt, candidate, claim, context, end, ended_container, pod, record, status, volume
+from unit.domain.given import (
+    UID,
+    attempt,
+    candidate,
+    claim,
+    context,
+    ended_container,
+    pod,
+    record,
+    status,
+    terminated,
+    volume,
+)
 
 VOLUME = PersistentVolumeView(
     "pv-v-a", "uid-pv", "Retain", False, ("default", "v-a"), "uid-v-a", "fast", "10Gi", ("ReadWriteOnce",)
@@ -43,7 +55,7 @@ def reconcile(
     of: VolumeRecord | None = None, found: PersistentVolumeView | None = VOLUME, *pods: PodView, **observed: Any
 ) -> Draft:
     observed = {"claims": {"v-a": NEW}, "persistent_volumes": {"pv-v-a": found} if found else {}, **observed}
-    written = observed.pop("status", status(record("a", ended=end()), volumes=[of or recorded()]))
+    written = observed.pop("status", status(record("a", ended=terminated()), volumes=[of or recorded()]))
     ctx = context(written, pods={p.name: p for p in pods}, **observed)
     update_claims(ctx)
     ctx.add(*scans_of_orphaned_volumes(ctx), *claim_changes(ctx))
@@ -91,7 +103,7 @@ def test_recreated_pvc_is_scanned_before_use(wording) -> None:
 
 def test_recreated_pvc_is_accepted_if_the_scan_matches_the_record() -> None:
     going_on = attempt(candidate("a"), candidate("b"))
-    of = status(record("a", ended=end()), volumes=[recorded()], attempt=going_on)
+    of = status(record("a", ended=terminated()), volumes=[recorded()], attempt=going_on)
     ctx = reconcile(None, VOLUME, scanner_with(MATCHING), status=of)
     assert (ctx.status.volumes[0].uid, ctx.status.volumes[0].note) == ("uid-new", None)
     assert ctx.status.attempt is not None

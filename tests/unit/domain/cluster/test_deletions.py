@@ -29,11 +29,11 @@ from unit.domain.given import (
     claim,
     configuration,
     context,
-    end,
     machine,
     pod,
     record,
     status,
+    terminated,
     volume,
 )
 
@@ -137,12 +137,15 @@ def test_terminating_namespace_takes_precedence_over_other_deletions(wording) ->
 
 def test_missing_pvc_is_reported_only_if_a_recovery_needs_it() -> None:
     gone = {"volumes": [volume("v-a"), volume("v-b")]}
-    removed = status(record("a", ended=end()), configuration=configuration("b"), **gone)
+    removed = status(record("a", ended=terminated()), configuration=configuration("b"), **gone)
     assert find_deletion(context_with(None, None, removed)) is None
-    wanted = status(record("a", ended=end()), attempt=attempt(candidate("a")), **gone)
+    wanted = status(record("a", ended=terminated()), attempt=attempt(candidate("a")), **gone)
     assert find_deletion(context_with(None, None, wanted)) is not None
     excluded = attempt(candidate("a", result=CandidateResult.EXCLUDED))
-    assert find_deletion(context_with(None, None, status(record("a", ended=end()), attempt=excluded, **gone))) is None
+    assert (
+        find_deletion(context_with(None, None, status(record("a", ended=terminated()), attempt=excluded, **gone)))
+        is None
+    )
     unborn = running(volumes=[volume("v-a", uid=None)])
     assert find_deletion(context_with(None, None, unborn)) is None
 
@@ -200,7 +203,7 @@ def test_running_node_need_not_release_its_pvc_while_other_pvcs_are_being_recrea
 ) -> None:
     of = status(
         record("a"),
-        record("b", ended=end()),
+        record("b", ended=terminated()),
         volumes=[
             volume("v-a", persistent_volume="pv-v-a", retained_since=START),
             volume("v-b", persistent_volume="pv-v-b", retained_since=START),
@@ -213,7 +216,7 @@ def test_running_node_need_not_release_its_pvc_while_other_pvcs_are_being_recrea
 
 
 def test_terminating_pvc_that_holds_a_pod_is_reported_even_if_recovery_does_not_need_it() -> None:
-    of = status(record("a", ended=end()), volumes=[volume("v-a")])
+    of = status(record("a", ended=terminated()), volumes=[volume("v-a")])
     held = {"a": pod("a", labels={labels.VOLUME: "v-a"})}
     taken = find_deletion(context_with(TERMINATING, DELETE, of, pods=held))
     assert taken is not None

@@ -13,7 +13,7 @@ from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.records import update_node_and_claim_records
-from unit.domain.given import START, attempt, claim, context, end, record, spec, status, volume
+from unit.domain.given import START, attempt, claim, context, record, spec, status, terminated, volume
 
 GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 
@@ -21,7 +21,7 @@ GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 def network(size: str = "20Gi", *, ended: bool = False, service: ServiceStatus | None = None, **of: Any) -> Draft:
     """Return a one-node network whose spec requests `size`. Its PVC has 10Gi, unless `of` overrides that."""
     known = {"requested": "10Gi", "capacity": "10Gi", **of}
-    node = record("a", ended=end() if ended else None)
+    node = record("a", ended=terminated() if ended else None)
     written = status(node, volumes=[volume("v-a")], **({"service": service} if service is not None else {}))
     refusals = known.pop("refusals", ())
     claims = {"v-a": claim("v-a", **known)}
@@ -70,7 +70,7 @@ def test_bound_pvc_is_expanded_to_the_spec_size_and_never_shrunk(
 def test_abandoned_volume_is_expanded_only_during_a_recovery(
     why: dict[str, Any], ended: bool, recovers: bool, grows: bool
 ) -> None:
-    node = record("a", ended=end() if ended else None)
+    node = record("a", ended=terminated() if ended else None)
     ctx = context(
         status(node, volumes=[volume("v-a", **why)], attempt=attempt() if recovers else None),
         spec=spec(storage={"size": "20Gi", "storageClassName": "new"}),
@@ -81,8 +81,8 @@ def test_abandoned_volume_is_expanded_only_during_a_recovery(
 
 
 def refused() -> RefusedEffect:
-    words = "the storageclass that provisions the pvc must support resize"
-    return RefusedEffect(GROWS, ObstacleSource.API_SERVER, "v-a", "ExpansionNotAllowed", words, START, passing=False)
+    message = "the storageclass that provisions the pvc must support resize"
+    return RefusedEffect(GROWS, ObstacleSource.API_SERVER, "v-a", "ExpansionNotAllowed", message, START, passing=False)
 
 
 @pytest.mark.parametrize(

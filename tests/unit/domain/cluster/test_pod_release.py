@@ -10,7 +10,7 @@ from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import PersistentVolumeView, PodView
 from ccf_operator.model import labels, names
-from unit.domain.given import at, claim, context, end, ended_container, observation, pod, record, status, volume
+from unit.domain.given import at, claim, context, ended_container, observation, pod, record, status, terminated, volume
 
 RETAIN = PersistentVolumeView("pv-v-a", "uid-pv", "Retain")
 DELETE = replace(RETAIN, reclaim_policy="Delete")
@@ -23,7 +23,7 @@ def holder(**fields: Any) -> PodView:
 def is_pod_held(found: dict[str, PersistentVolumeView | None], *, since: float | None = 0, **observed: Any) -> bool:
     """Return whether a pod that uses the terminating PVC v-a is still held after ten seconds."""
     known = volume("v-a", retained_since=at(since) if since is not None else None)
-    of = status(record("a", ended=end()), volumes=[known])
+    of = status(record("a", ended=terminated()), volumes=[known])
     claims = {"v-a": claim("v-a", deleting=True)}
     observed = {"claims": claims, "persistent_volumes": found, **observed}
     return claim_held_by(observation(of, after=10, **observed), holder()) is not None
@@ -80,7 +80,7 @@ def test_terminated_pod_is_released_so_that_the_pvc_of_a_retained_volume_can_be_
     deleting: bool, found: PersistentVolumeView, goes: bool
 ) -> None:
     """The PVC can be recreated only after the pod is gone."""
-    of = status(record("a", ended=end()), volumes=[volume("v-a", retained_since=at(0))])
+    of = status(record("a", ended=terminated()), volumes=[volume("v-a", retained_since=at(0))])
     claims, volumes = {"v-a": claim("v-a", deleting=deleting)}, {"pv-v-a": found}
     ctx = context(of, after=10, pods={"a": holder()}, claims=claims, persistent_volumes=volumes)
     assert hinders_recreation(ctx.observation, holder()) is goes
@@ -89,7 +89,7 @@ def test_terminated_pod_is_released_so_that_the_pvc_of_a_retained_volume_can_be_
 
 @pytest.mark.parametrize("fields", [{"stop": "Fenced"}, {"stop": "Retired"}, {"stop": None, "deleting": True}])
 def test_pod_is_not_released_if_that_would_delete_its_ledger(fields: dict[str, Any]) -> None:
-    of = status(record("a", ended=end(), stop=fields["stop"]))
+    of = status(record("a", ended=terminated(), stop=fields["stop"]))
     held = holder(deleting=fields.get("deleting", False))
     claims = {"v-a": claim("v-a", deleting=True)}
     ctx = context(of, pods={"a": held}, claims=claims, persistent_volumes={"pv-v-a": DELETE})

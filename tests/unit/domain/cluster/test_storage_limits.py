@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
-from unit.domain.given import claim, context, end, record, spec, status
+from unit.domain.given import claim, context, record, spec, status, terminated
 
 TEN = {"requested": "10Gi", "capacity": "10Gi", "access_modes": ("ReadWriteOnce",)}
 PENDING = {"requested": "20Ti", "capacity": "", "phase": "Pending", "volume_name": None}
@@ -14,7 +14,7 @@ PENDING = {"requested": "20Ti", "capacity": "", "phase": "Pending", "volume_name
 
 def network(second, *, ended=False, size="10Gi"):
     """Return a network with one PVC of 10Gi, and a second PVC that differs by the fields in `second`."""
-    nodes = status(record("a"), record("b", ended=end() if ended else None))
+    nodes = status(record("a"), record("b", ended=terminated() if ended else None))
     claims = {"v-a": claim("v-a", **TEN), "v-b": claim("v-b", **{**TEN, **second})}
     return context(nodes, claims=claims, spec=spec(storage={"size": size}))
 

@@ -6,13 +6,13 @@ import pytest
 
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.claims import find_unused_claims
-from unit.domain.given import attempt, claim, context, end, record, spec, status, volume
+from unit.domain.given import attempt, claim, context, record, spec, status, terminated, volume
 
 
 def unused(*, nodes: int = 1, going: bool = False, joiner: dict[str, Any] | None = None, **of: Any) -> list[str]:
     """Return the PVCs listed as unused in a network with a node on v-a and a terminated joiner on v-j."""
     fields = {"phase": Phase.RUNNING, **{key: of.pop(key) for key in ("phase", "attempt") if key in of}}
-    records = [record("a", serving=True), record("j", **(joiner or {"ended": end()}))]
+    records = [record("a", serving=True), record("j", **(joiner or {"ended": terminated()}))]
     volumes = [volume("v-a"), volume("v-j", **{"lineage": (), **of})]
     claims = {"v-a": claim("v-a"), "v-j": claim("v-j", deleting=going)}
     found = find_unused_claims(

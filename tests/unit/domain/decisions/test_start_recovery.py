@@ -28,7 +28,6 @@ from unit.domain.given import (
     claim,
     config,
     configuration,
-    end,
     ended_container,
     observation,
     pod,
@@ -37,6 +36,7 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    terminated,
 )
 from unit.domain.world import World
 
@@ -51,7 +51,7 @@ def healthy(**fields: Any) -> NetworkStatus:
 
 
 def dead() -> NetworkStatus:
-    nodes = [record(name, ended=end()) for name in "abc"]
+    nodes = [record(name, ended=terminated()) for name in "abc"]
     return status(*nodes, configuration=configuration("a", "b", "c"))
 
 
@@ -71,8 +71,8 @@ def new_decision(action: Action = Action.START, token: str = TOKEN, **fields: An
 def reconcile(
     of: NetworkStatus, *decisions: DecisionView, heard: Mapping[str, NodeAnswers] | None = None, **observed: Any
 ) -> Plan:
-    said = quorum("a", "b", "c") if heard is None else heard
-    return decide(observation(of, answers=said, decisions=decisions, **observed))
+    responses = quorum("a", "b", "c") if heard is None else heard
+    return decide(observation(of, answers=responses, decisions=decisions, **observed))
 
 
 def result_of(plan: Plan) -> tuple[str, str]:
@@ -360,5 +360,5 @@ def test_start_on_an_adopted_network_begins_an_attempt_immediately() -> None:
 
 def test_start_keeps_stopping_nodes_while_the_quorum_is_healthy() -> None:
     started = start_record(endingSince="2026-01-01T00:00:00Z")
-    heard = {n: answers(n, configs=(config("a", "b", "c"),), primary="a") for n in "abc"}
-    assert deleted_pods(reconcile(healthy(start=started), heard=heard)) == ["a", "b", "c"]
+    responses = {n: answers(n, configs=(config("a", "b", "c"),), primary="a") for n in "abc"}
+    assert deleted_pods(reconcile(healthy(start=started), heard=responses)) == ["a", "b", "c"]

@@ -38,12 +38,12 @@ from unit.domain.given import (
     chosen_node,
     configuration,
     context,
-    end,
     quorum,
     record,
     service,
     spec,
     status,
+    terminated,
 )
 
 DAY = timedelta(days=1)
@@ -102,7 +102,7 @@ def test_service_expiry_and_earliest_node_expiry_are_reported() -> None:
 def test_certificates_of_terminated_and_pending_nodes_are_ignored() -> None:
     # A terminated node needs no certificate, and a pending node gets one when the members trust it.
     soon = START + DAY
-    gone = record("a", certificate_expires_at=soon, ended=end())
+    gone = record("a", certificate_expires_at=soon, ended=terminated())
     pending = record("b", certificate_expires_at=soon)
     of = status(
         gone, pending, service=service(certificate=certificate(START + 300 * DAY)), configuration=configuration("a")
@@ -112,11 +112,11 @@ def test_certificates_of_terminated_and_pending_nodes_are_ignored() -> None:
 
 def test_certificate_from_the_primary_takes_precedence_over_the_status() -> None:
     of = open_until(START + DAY, ("a", START + 300 * DAY))
-    said = quorum("a")["a"]
-    assert said.network is not None
-    renewed = replace(said.network, service_certificate=certificate(START + 300 * DAY))
+    responses = quorum("a")["a"]
+    assert responses.network is not None
+    renewed = replace(responses.network, service_certificate=certificate(START + 300 * DAY))
     assert actions(context(of)) == [SERVICE]
-    assert actions(context(of, answers={"a": replace(said, network=renewed)})) == []
+    assert actions(context(of, answers={"a": replace(responses, network=renewed)})) == []
 
 
 def test_recovered_service_certificates_are_checked_while_awaiting_members() -> None:
@@ -145,11 +145,11 @@ def test_renewal_proposal_is_identical_throughout_the_day() -> None:
 
 def test_message_distinguishes_expired_from_expiring_certificates(wording) -> None:
     ctx = context(open_until(START - DAY, ("a", START + DAY)))
-    said = describe_expiry(ctx, expiring_certificates(ctx))
-    assert "2025-12-31 00:00" in said
-    assert "2026-01-02 00:00" in said
-    assert SERVICE in said
-    assert said == wording
+    reported = describe_expiry(ctx, expiring_certificates(ctx))
+    assert "2025-12-31 00:00" in reported
+    assert "2026-01-02 00:00" in reported
+    assert SERVICE in reported
+    assert reported == wording
 
 
 @pytest.mark.parametrize(

@@ -67,7 +67,7 @@ def test_a_pending_or_foreign_pod_loses_the_label_before_any_node_gets_it(other)
 def test_a_node_that_leaves_loses_the_label_without_delaying_the_others() -> None:
     expected = {"a": OLD, "b": OLD, "c": None}
     assert changes("c", c={"stop": StopReason.REPLACED}) == expected
-    assert changes("c", c={"ended": given.end()}) == expected
+    assert changes("c", c={"ended": given.terminated()}) == expected
     assert changes("c", deleting="c") == expected
     assert changes("c", given.quorum("a", "b", members="abc")) == expected
 

@@ -66,8 +66,8 @@ def accepted() -> dict[str, Any]:
 
 
 def observe(of: NetworkStatus, **observed: Any) -> Observation:
-    said = {"key": KEY, "status": "Opening"} if of.attempt is None else awaiting_vote()
-    return observation(of, **{"answers": quorum("a", "b", **said), "inputs": INPUTS, **observed})
+    reported = {"key": KEY, "status": "Opening"} if of.attempt is None else awaiting_vote()
+    return observation(of, **{"answers": quorum("a", "b", **reported), "inputs": INPUTS, **observed})
 
 
 def next_governance(of: NetworkStatus, **observed: Any) -> GovernanceStatus | None:
@@ -80,10 +80,10 @@ def next_governance(of: NetworkStatus, **observed: Any) -> GovernanceStatus | No
 
 
 def _with_service_status(observed: Observation) -> Observation:
-    said, network = observed.governance, observed.answers["a"].network
-    if said is None or said.service_status is not None or network is None:
+    reported, network = observed.governance, observed.answers["a"].network
+    if reported is None or reported.service_status is not None or network is None:
         return observed
-    return replace(observed, governance=replace(said, service_status=network.service_status))
+    return replace(observed, governance=replace(reported, service_status=network.service_status))
 
 
 def member(name: str, status: str = "Active", role: str = "Participant", *, recovers: bool = True) -> MemberState:
@@ -117,7 +117,9 @@ def test_governance_is_queried_on_the_primary_while_awaiting_members() -> None:
 def test_governance_is_not_queried_without_a_primary_or_a_ready_frontend() -> None:
     alone = {"a": answers("a", configs=[config("a", "b")], primary="a", **awaiting_vote())}
     assert queried_node(observe(recovering(), answers=alone)) is None
-    closed = {name: replace(said, ready_gov=False) for name, said in quorum("a", "b", **awaiting_vote()).items()}
+    closed = {
+        name: replace(reported, ready_gov=False) for name, reported in quorum("a", "b", **awaiting_vote()).items()
+    }
     assert queried_node(observe(recovering(), answers=closed)) is None
 
 
@@ -161,8 +163,8 @@ def test_operator_member_still_queries_governance_while_the_recovery_is_in_doubt
 
 
 def test_status_lists_members_and_ballots_by_name(wording) -> None:
-    said = replace(ALL, proposals=(proposal(OPENING, voted=("alice",)),))
-    found = next_governance(unopened(), governance=said)
+    reported = replace(ALL, proposals=(proposal(OPENING, voted=("alice",)),))
+    found = next_governance(unopened(), governance=reported)
     assert found is not None
     assert (found.service, found.recovery_threshold) == (KEY, 2)
     assert (found.members.active, found.members.total, found.members.not_active) == (2, 3, ["carol"])
@@ -183,9 +185,9 @@ def test_member_that_is_not_in_the_spec_is_listed_by_id() -> None:
 def test_operator_member_is_excluded_from_member_counts_and_missing_ballots(wording) -> None:
     opening = gov_api.transition_service_to_open(SERVICE, BEFORE)
     of_the_operator = replace(proposal(opening), proposer_id=IDS["carol"])
-    said = GovernanceState((member("alice"), member("carol", "Accepted", recovers=False)), 1, (of_the_operator,))
+    reported = GovernanceState((member("alice"), member("carol", "Accepted", recovers=False)), 1, (of_the_operator,))
     found = next_governance(
-        recovering(), governance=said, operator_member=OperatorMemberView("s", member_id=IDS["carol"])
+        recovering(), governance=reported, operator_member=OperatorMemberView("s", member_id=IDS["carol"])
     )
     assert found is not None
     assert (found.members.active, found.members.total, found.members.not_active) == (1, 1, [])
@@ -224,10 +226,10 @@ def test_proposal_counts_as_an_opening_only_with_matching_service_identities(
 
 def test_opening_proposals_are_listed_first_and_the_list_is_capped() -> None:
     others = [proposal(gov_api.trigger_snapshot(), number=number) for number in range(1, 20)]
-    said = replace(
+    reported = replace(
         ALL, proposals=(*others, proposal(OPENING, number=99), proposal(OPENING, voted=("bob",), number=100))
     )
-    found = next_governance(unopened(), governance=said)
+    found = next_governance(unopened(), governance=reported)
     assert found is not None
     assert (found.open_proposals, len(found.proposals)) == (21, SHOWN)
     assert [int(one.id, 16) for one in found.proposals[:3]] == [100, 99, 1]
@@ -247,7 +249,7 @@ def test_unprintable_characters_in_proposals_are_replaced(written: str) -> None:
     many = proposal({"name": written, "args": {}}, gov_api.remove_node(written))
     found = next_governance(unopened(), governance=replace(ALL, proposals=(many,)))
     assert found is not None
-    assert all(said.isprintable() and "\ufffd" in said for said in found.proposals[0].actions)
+    assert all(reported.isprintable() and "\ufffd" in reported for reported in found.proposals[0].actions)
     assert GovernanceStatus.model_validate_json(found.model_dump_json()) == found
 
 

@@ -41,7 +41,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     node_id,
     pending,
     pod,
@@ -49,6 +48,7 @@ from unit.domain.given import (
     record,
     spec,
     status,
+    terminated,
     view,
 )
 from unit.domain.presentation.summaries import summarize
@@ -56,7 +56,7 @@ from unit.domain.presentation.summaries import summarize
 MEMBER, OTHER = "0e" * 32, "a1" * 32
 KEY = OperatorMemberView("bank-operator", member_id=MEMBER)
 ABC = [record("a", command=Command.START), record("b"), record("c")]
-DEAD = [*ABC[:2], record("c", ended=end())]
+DEAD = [*ABC[:2], record("c", ended=terminated())]
 JOINER = record("j", join_target="a")
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
 TRUSTED = transition_node_to_trusted(node_id("j"), "251231000000Z")
@@ -84,8 +84,8 @@ def open_proposal(*actions: Action, by: str = MEMBER, votes: Sequence[str] = (),
 
 
 def without_minority(*, joiner: bool = True, members: str = "abc") -> dict[str, NodeAnswers]:
-    said = quorum("a", "b", members=members, rows=ROWS if joiner else {k: v for k, v in ROWS.items() if k != "j"})
-    return {**said, "j": pending("j")} if joiner else said
+    responses = quorum("a", "b", members=members, rows=ROWS if joiner else {k: v for k, v in ROWS.items() if k != "j"})
+    return {**responses, "j": pending("j")} if joiner else responses
 
 
 def context_with(
@@ -139,9 +139,9 @@ def joining_through_silent_node(*proposals: ProposalState) -> Draft:
     """Scale from five nodes to six. The host of `e`, which was the primary when `j` was created, is unreachable."""
     nodes = [*ABC, record("d"), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
-    said = {**quorum(*"abcd", members="abcde", rows=rows), "j": pending("j")}
+    responses = {**quorum(*"abcd", members="abcde", rows=rows), "j": pending("j")}
     before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
-    return context_with(nodes, said, consortium(*proposals), before=before, wanted=6)
+    return context_with(nodes, responses, consortium(*proposals), before=before, wanted=6)
 
 
 def test_joiner_with_an_unresponsive_target_is_not_proposed() -> None:
@@ -158,12 +158,12 @@ def test_proposal_for_a_joiner_with_an_unresponsive_target_stays_open_but_is_not
 
 
 def test_unresponsive_join_target_that_blocks_a_replacement_is_reported(wording) -> None:
-    nodes = [*ABC, record("d", ended=end()), record("e"), record("j", join_target="e")]
+    nodes = [*ABC, record("d", ended=terminated()), record("e"), record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
-    said = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
+    responses = {**quorum(*"abc", members="abcde", rows=rows), "j": pending("j")}
     before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
     ctx = context_with(
-        nodes, said, consortium(open_proposal(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5
+        nodes, responses, consortium(open_proposal(remove_node(node_id("d")), TRUSTED)), before=before, wanted=5
     )
     summary = summarize(ctx, view(ctx), None, ensure_nodes(ctx, view(ctx)))
     assert summary.reason is Reason.NODES_ENDED
@@ -186,8 +186,10 @@ def expiring(*proposals: ProposalState, nodes: Sequence[NodeRecord] = ABC) -> Dr
     """Reconcile a service whose node certificates expire soon."""
     records = [record.model_copy(update={"certificate_expires_at": SOON}) for record in nodes]
     ended = any(record.ended for record in nodes)
-    said = without_minority(joiner=False) if ended else quorum("a", "b", "c", rows=ROWS)
-    return context_with(records, said, consortium(*proposals), verdict=Verdict.DEGRADED if ended else Verdict.HEALTHY)
+    reported = without_minority(joiner=False) if ended else quorum("a", "b", "c", rows=ROWS)
+    return context_with(
+        records, reported, consortium(*proposals), verdict=Verdict.DEGRADED if ended else Verdict.HEALTHY
+    )
 
 
 def test_certificates_are_renewed_before_they_expire() -> None:
@@ -218,13 +220,13 @@ def test_terminated_node_is_removed_immediately_if_no_joiner_is_pending() -> Non
 
 
 def test_the_row_of_a_terminated_joiner_is_removed():
-    said = quorum("a", "b", "c", rows=ROWS)
-    ctx = context_with([*ABC, record("j", ended=end())], said, verdict=Verdict.HEALTHY)
+    responses = quorum("a", "b", "c", rows=ROWS)
+    ctx = context_with([*ABC, record("j", ended=terminated())], responses, verdict=Verdict.HEALTHY)
     assert [message.actions for message in signed(ctx)] == [(remove_node(node_id("j")),)]
 
 
 def test_the_row_of_a_terminated_joiner_is_not_mixed_into_another_proposal():
-    ctx = context_with([*DEAD, record("j", ended=end())], quorum("a", "b", members="abc", rows=ROWS))
+    ctx = context_with([*DEAD, record("j", ended=terminated())], quorum("a", "b", members="abc", rows=ROWS))
     assert [message.actions for message in signed(ctx)] == [(remove_node(node_id("c")),)]
 
 
@@ -258,24 +260,24 @@ def test_node_that_the_operator_did_not_create_is_not_trusted() -> None:
 
 def test_applied_but_uncommitted_change_is_not_proposed_again() -> None:
     rows = {**ROWS, "c": "Retired", "j": "Trusted"}
-    said = {**quorum("a", "b", members="abc", rows=rows), "j": pending("j")}
-    assert not signed(context_with([*DEAD, JOINER], said))
+    responses = {**quorum("a", "b", members="abc", rows=rows), "j": pending("j")}
+    assert not signed(context_with([*DEAD, JOINER], responses))
 
 
 def test_surplus_nodes_leave_one_at_a_time() -> None:
     five = [*ABC, record("d"), record("e")]
-    said = quorum("a", "b", "c", "d", "e", rows={n: "Trusted" for n in "abcde"})
+    responses = quorum("a", "b", "c", "d", "e", rows={n: "Trusted" for n in "abcde"})
     known = configuration(*"abcde")
-    assert len(proposed(context_with(five, said, known=known))) == 1
-    assert not signed(context_with(five, said, known=known, wanted=5))
+    assert len(proposed(context_with(five, responses, known=known))) == 1
+    assert not signed(context_with(five, responses, known=known, wanted=5))
 
 
 def with_surplus_node(*silent: str, trusted: str = "abcd", leads: str = "a", **observed: Any) -> Draft:
     """Reconcile a service that has one node more than the spec requests."""
-    told = [name for name in trusted if name not in silent and name != leads]
-    said = quorum(leads, *told, members=trusted, rows={n: "Trusted" for n in trusted})
+    reported = [name for name in trusted if name not in silent and name != leads]
+    responses = quorum(leads, *reported, members=trusted, rows={n: "Trusted" for n in trusted})
     known = configuration(*trusted)
-    return context_with([record(n) for n in trusted], said, known=known, wanted=len(trusted) - 1, **observed)
+    return context_with([record(n) for n in trusted], responses, known=known, wanted=len(trusted) - 1, **observed)
 
 
 @pytest.mark.parametrize("votes", [[], [OTHER]])
@@ -311,8 +313,8 @@ def test_removal_proposed_by_another_member_does_not_change_the_operators_choice
 def test_choice_among_surplus_nodes_of_equal_age_is_deterministic() -> None:
     for order in ("abcd", "dcba", "cdba"):
         nodes = [record(n) for n in order]
-        said = quorum("a", "b", "c", "d", rows={n: "Trusted" for n in "abcd"})
-        assert proposed(context_with(nodes, said, known=configuration(*"abcd"))) == [("remove_node", "d")]
+        responses = quorum("a", "b", "c", "d", rows={n: "Trusted" for n in "abcd"})
+        assert proposed(context_with(nodes, responses, known=configuration(*"abcd"))) == [("remove_node", "d")]
 
 
 def test_own_proposal_with_malformed_actions_is_withdrawn() -> None:
@@ -338,8 +340,8 @@ def test_nodes_stopped_by_a_start_decision_are_not_removed() -> None:
 
 def test_while_a_change_is_under_way_no_other_is_proposed() -> None:
     two = (config("a", "b", "c"), config("a", "b", "j", seqno=20))
-    said = {n: answers(n, configs=two, primary="a", acks={"a": 20, "b": 20}, rows=ROWS) for n in "abj"}
-    assert not signed(context_with([*DEAD, JOINER], said))
+    responses = {n: answers(n, configs=two, primary="a", acks={"a": 20, "b": 20}, rows=ROWS) for n in "abj"}
+    assert not signed(context_with([*DEAD, JOINER], responses))
 
 
 def test_without_a_primary_or_an_open_service_nothing_is_signed() -> None:
@@ -352,8 +354,8 @@ def test_without_a_primary_or_an_open_service_nothing_is_signed() -> None:
 def test_operator_does_not_propose_the_first_opening() -> None:
     of = status(*ABC, configuration=configuration("a", "b", "c"), quorum=QuorumStatus(verdict=Verdict.HEALTHY))
     of.service.opened_at = None
-    said = quorum("a", "b", "c", status="Opening")
-    assert not signed(context_with(ABC, said, consortium(service="Opening"), before=of))
+    responses = quorum("a", "b", "c", status="Opening")
+    assert not signed(context_with(ABC, responses, consortium(service="Opening"), before=of))
 
 
 # Proposals that are already open
@@ -412,13 +414,13 @@ def test_outdated_proposal_is_withdrawn_first() -> None:
 def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str, votes: list[str]) -> None:
     five = [*DEAD, record("d"), record("e"), JOINER]
     rows = {**ROWS, "d": "Trusted", "e": "Trusted"}
-    said = {**quorum("a", "b", "d", "e", members="abcde", rows=rows), "j": pending("j")}
+    responses = {**quorum("a", "b", "d", "e", members="abcde", rows=rows), "j": pending("j")}
     known = configuration(*"abcde")
-    begun = context_with(five, said, known=known, wanted=5)
+    begun = context_with(five, responses, known=known, wanted=5)
     [sent] = signed(begun)
     assert isinstance(sent, Propose)
     assert len(sent.actions) == 2
-    quiet = {name: one for name, one in said.items() if name != silent}
+    quiet = {name: one for name, one in responses.items() if name != silent}
     ctx = context_with(five, quiet, consortium(open_proposal(*sent.actions, votes=votes)), known=known, wanted=5)
     assert not signed(ctx)
     assert ctx.status.operator_member is not None
@@ -426,7 +428,7 @@ def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str,
 
 
 def test_proposal_to_trust_a_terminated_joiner_is_withdrawn() -> None:
-    gone = record("j", join_target="a", ended=end())
+    gone = record("j", join_target="a", ended=terminated())
     both = open_proposal(remove_node(node_id("c")), TRUSTED, votes=[OTHER])
     [message] = signed(context_with([*DEAD, gone], without_minority(), consortium(both)))
     assert isinstance(message, Withdraw)
@@ -616,10 +618,10 @@ def recovering(
     known: dict[str, Any] = {"winner": chosen_node("a"), "phase": AttemptPhase.AWAITING_MEMBERS, **fields}
     ends = {"certificate_expires_at": expires_at}
     nodes = [record("a", command=Command.RECOVER, attempt=1, **ends), record("b", attempt=1, **ends)]
-    said = quorum("a", "b", key=NEW, status=state, state="PartOfPublicNetwork", previous=previous, ready_app=False)
+    responses = quorum("a", "b", key=NEW, status=state, state="PartOfPublicNetwork", previous=previous, ready_app=False)
     of = status(*nodes, attempt=attempt(**known))
     answered = replace(governance or consortium(), service_status=state)
-    ctx = context(of, answers=said, operator_member=KEY, governance=answered)
+    ctx = context(of, answers=responses, operator_member=KEY, governance=answered)
     assert ctx.status.attempt is not None
     assert ctx.status.attempt.winner is not None
     offered = recovering_view(ctx)

@@ -13,7 +13,7 @@ from ccf_operator.domain.membership.abandoned_rows import ROWS_WORTH_A_VOTE, aba
 from ccf_operator.domain.presentation.service_summary import ask_to_remove_rows
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
-from unit.domain.given import UID, configuration, context, end, node_id, quorum, record, status, view
+from unit.domain.given import UID, configuration, context, node_id, quorum, record, status, terminated, view
 
 NEXT_NODE = 20
 
@@ -46,7 +46,7 @@ def network(*joiners):
     ],
 )
 def test_only_rows_of_our_own_terminated_joiners_are_abandoned(found, is_abandoned):
-    known = network(record(name(4), ended=end()), record(name(5)))
+    known = network(record(name(4), ended=terminated()), record(name(5)))
     assert abandoned_rows(known, "bank", UID, [found]) == ((found.node_id,) if is_abandoned else ())
 
 

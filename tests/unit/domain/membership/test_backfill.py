@@ -35,20 +35,20 @@ from unit.domain.given import (
     claim,
     configuration,
     context,
-    end,
     ended_container,
+    host_record,
     node_id,
-    on,
     pod,
     quorum,
     record,
     spec,
     status,
+    terminated,
     view,
     volume,
 )
 
-A, B = (record(name, serving=True, joined_at=START, machine=on(f"m-{name}")) for name in "ab")
+A, B = (record(name, serving=True, joined_at=START, machine=host_record(f"m-{name}")) for name in "ab")
 BACKFILL_POD = "j-backfill-0"
 RUNNING = ContainerView(running=True)
 
@@ -63,10 +63,10 @@ def joiner(**fields: Any) -> NodeRecord:
 
 def planned_backfills(of: NetworkStatus, count: int = 1, last_signed: int = 100) -> list[bool]:
     """Plan joiners through the first node. Return whether each starts before its volume has the ledger."""
-    said = {of.nodes[0].name: answers(of.nodes[0].name, primary=of.nodes[0].name, last_signed=last_signed)}
+    responses = {of.nodes[0].name: answers(of.nodes[0].name, primary=of.nodes[0].name, last_signed=last_signed)}
     for one in of.volumes:
         one.check = one.check or LedgerCheck(at=START, generation=0, newest_snapshot=100)
-    ctx = context(of, answers=said, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
+    ctx = context(of, answers=responses, spec=spec(snapshots={"txCount": 100}, pods={"hostSpread": "Preferred"}))
     plan_joiners(ctx, WantedJoiners(count, ctx.status.nodes[0], "PEM", ctx.node_spec))
     new = ctx.status.nodes[len(of.nodes) :]
     assert [bool(it.history and it.history.backfill) for it in new] == [it.backfill is not None for it in new]
@@ -201,9 +201,9 @@ def test_backfill_without_progress_times_out(
 def test_backfill_message_shows_the_progress_and_the_last_failure(wording) -> None:
     node = joiner(backfill=failed("no room"))
     ctx = context_with(node, backfill_pod("j-backfill-1"), read={"j-backfill-1": ReadProgress(5 << 20, 9 << 20)})
-    said = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx.observation, node))).status)
-    assert all(data in said for data in ("v-j", "5.0 MiB", "no room"))
-    assert said == wording
+    reported = describe_backfills(context_with(joiner(backfill=updated_backfill(ctx.observation, node))).status)
+    assert all(data in reported for data in ("v-j", "5.0 MiB", "no room"))
+    assert reported == wording
 
 
 def test_third_backfill_failure_suggests_deleting_the_node_pod(wording) -> None:
@@ -240,7 +240,7 @@ def test_backfill_pod_is_created_when_the_node_runs_and_retried_after_a_delay() 
     [
         pytest.param(joiner(backfill=None), {}, id="it is whole"),
         pytest.param(joiner(stop=StopReason.RETIRED), {}, id="its node stops"),
-        pytest.param(joiner(ended=end()), {}, id="has ended"),
+        pytest.param(joiner(ended=terminated()), {}, id="has ended"),
         pytest.param(joiner(), {"attempt": attempt()}, id="a recovery"),
     ],
 )
@@ -308,7 +308,7 @@ def test_node_gets_no_client_traffic_during_its_backfill() -> None:
 
 
 def test_volume_with_an_unfinished_backfill_does_not_count_for_a_recovery() -> None:
-    nodes = joiner(), joiner(ended=end()), joiner(backfill=None)
+    nodes = joiner(), joiner(ended=terminated()), joiner(backfill=None)
     assert [tolerated_volume_losses(context_with(node)) for node in nodes] == [0, 0, 1]
 
 
@@ -338,9 +338,9 @@ def test_node_with_a_damaged_ledger_is_removed_first_during_a_backfill() -> None
 
 
 def test_backfill_on_a_full_volume_is_reported_as_an_obstacle_and_retried() -> None:
-    said = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
-    of = status(A, B, joiner(backfill=Backfill(failures=9), machine=on("m-j")))
-    ended = backfill_pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=said))
+    reported = termination_message(Report(Outcome.NO_ROOM, error="too few are free", missing_bytes=7))
+    of = status(A, B, joiner(backfill=Backfill(failures=9), machine=host_record("m-j")))
+    ended = backfill_pod("j-backfill-9", scanner=ended_container(ExitCode.NO_ROOM, message=reported))
     of.nodes[2].backfill = updated_backfill(context(of, pods={ended.name: ended}).observation, of.nodes[2])
     ctx = context(of, after=300, pods={"j": pod("j", ccf=RUNNING)})
     told = [(it.object, it.missing_bytes) for it in find_obstacles(ctx) if "ENOSPC" in it.message]

@@ -24,7 +24,6 @@ from unit.domain.given import (
     claim,
     config,
     context,
-    end,
     inputs,
     machine,
     pod,
@@ -32,6 +31,7 @@ from unit.domain.given import (
     record,
     spec,
     status,
+    terminated,
 )
 
 ABC = [record("a", command=Command.START), record("b"), record("c")]
@@ -63,7 +63,7 @@ def nodes_after_retry(of: NetworkStatus, **observed: Any) -> list[NodeRecord]:
 
 
 CORRECTED: dict[str, Any] = {"spec": spec(image="ccf:8")}
-EXITED_WITH_ERROR = end().model_copy(update={"exit_code": 1})
+EXITED_WITH_ERROR = terminated().model_copy(update={"exit_code": 1})
 
 
 @pytest.mark.parametrize(
@@ -90,11 +90,11 @@ def test_failed_first_node_is_retried_once_for_each_change_of_its_inputs(changed
     ("ended", "tried"),
     [
         (EXITED_WITH_ERROR, 2),
-        (end(TerminationEvidence.NEVER_STARTED), 2),
-        (end(TerminationEvidence.NEVER_STARTED).model_copy(update={"unseen": True}), 1),
-        (end(), 1),
-        (end(TerminationEvidence.MACHINE_DELETED), 1),
-        (end(TerminationEvidence.OUT_OF_SERVICE), 1),
+        (terminated(TerminationEvidence.NEVER_STARTED), 2),
+        (terminated(TerminationEvidence.NEVER_STARTED).model_copy(update={"unseen": True}), 1),
+        (terminated(), 1),
+        (terminated(TerminationEvidence.MACHINE_DELETED), 1),
+        (terminated(TerminationEvidence.OUT_OF_SERVICE), 1),
     ],
     ids=[
         "it gave up",
@@ -132,7 +132,7 @@ def test_first_node_that_cannot_start_is_replaced_when_the_spec_changes() -> Non
     assert len(nodes_after_retry(starting(), pods={stuck.name: stuck}, **CORRECTED)) == 2
 
 
-NEVER_STARTED = end(TerminationEvidence.NEVER_STARTED)
+NEVER_STARTED = terminated(TerminationEvidence.NEVER_STARTED)
 
 
 def test_first_node_that_never_started_is_retried_with_backoff_on_the_same_volume() -> None:
@@ -250,6 +250,6 @@ def test_service_is_identified_once_the_first_node_is_its_primary() -> None:
 def test_first_node_that_is_being_replaced_does_not_identify_the_service() -> None:
     # The node may still respond, but its service terminates with it.
     going = record("a", command=Command.START, stop="Replaced")
-    said = {**quorum("a"), **quorum("z", key=NEW)}
-    assert identified_key([going, record("z", command=Command.START)], said) == NEW
-    assert identified_key([going], said) is None
+    responses = {**quorum("a"), **quorum("z", key=NEW)}
+    assert identified_key([going, record("z", command=Command.START)], responses) == NEW
+    assert identified_key([going], responses) is None

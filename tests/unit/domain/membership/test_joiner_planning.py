@@ -19,13 +19,13 @@ from unit.domain.given import (
     claim,
     configuration,
     context,
-    end,
+    host_record,
     machine,
-    on,
     record,
     service,
     spec,
     status,
+    terminated,
     volume,
 )
 
@@ -41,18 +41,18 @@ def is_free(of: VolumeRecord, *nodes: NodeRecord, **fields: Any) -> bool:
 
 
 def test_volume_is_free_once_all_its_nodes_have_terminated() -> None:
-    assert is_free(volume("v-b"), A, record("b", ended=end()))
-    assert not is_free(volume("v-b"), A, record("b", ended=end()), record("b2", volume="v-b"))
+    assert is_free(volume("v-b"), A, record("b", ended=terminated()))
+    assert not is_free(volume("v-b"), A, record("b", ended=terminated()), record("b2", volume="v-b"))
 
 
 def test_the_ledger_of_a_dead_member_is_kept_for_a_recovery() -> None:
-    dead = record("b", ended=end())
+    dead = record("b", ended=terminated())
     assert not is_free(volume("v-b"), A, dead, configuration=configuration("a", "b"))
     assert is_free(volume("v-b"), A, dead, configuration=configuration("a"))
 
 
 def test_volumes_of_losing_candidates_are_free_unless_unreachable_or_timed_out() -> None:
-    dead, running = record("b", ended=end()), attempt(candidate("b", result="Damaged"))
+    dead, running = record("b", ended=terminated()), attempt(candidate("b", result="Damaged"))
     assert is_free(volume("v-b"), dead, configuration=configuration("a", "b"), attempt=running)
     for result in ("Unreachable", "TimedOut"):
         assert not is_free(volume("v-b"), dead, attempt=attempt(candidate("b", result=result)))
@@ -70,7 +70,7 @@ def test_volumes_of_losing_candidates_are_free_unless_unreachable_or_timed_out()
     ids=["gone", "another", "going", "never bound", "lost"],
 )
 def test_volume_with_a_missing_replaced_or_unbound_pvc_is_not_free(claims: Any) -> None:
-    assert not is_free(volume("v-b"), A, record("b", ended=end()), claims=claims)
+    assert not is_free(volume("v-b"), A, record("b", ended=terminated()), claims=claims)
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_volume_that_is_set_aside_or_on_an_occupied_host_is_not_free() -> None:
 
 def test_preferred_host_spread_ranks_volumes_on_occupied_hosts_last() -> None:
     volumes = [volume("v-a", machine="m1"), volume("v-b", machine="m2"), volume("v-c", machine="m3")]
-    runs = record("b", machine=on("m1"), volume="v-d")
+    runs = record("b", machine=host_record("m1"), volume="v-d")
     machines = {name: machine(name) for name in ("m1", "m2", "m3")}
     ctx = context(status(runs, volumes=volumes), spec=spec(pods={"hostSpread": "Preferred"}), machines=machines)
     assert [found.name for found in free_volumes(ctx)] == ["v-b", "v-c", "v-a"]
@@ -108,9 +108,9 @@ def test_full_volume_is_retried_until_the_spec_requests_larger_volumes() -> None
 
 
 def test_a_joiner_writes_to_a_new_generation_of_a_free_volume_or_to_a_new_volume() -> None:
-    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    ctx = context(status(A, record("b", ended=terminated()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
-    ctx.status.nodes[2].machine = on("m2")
+    ctx.status.nodes[2].machine = host_record("m2")
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
     first, second = ctx.status.nodes[2:]
     assert (first.volume, first.generation) == ("v-b", 1)
@@ -141,7 +141,7 @@ def test_joiner_of_the_next_major_version_waits_for_a_snapshot_on_its_target(
 
 
 def test_new_volume_waits_until_joiners_on_reused_volumes_are_scheduled() -> None:
-    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    ctx = context(status(A, record("b", ended=terminated()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(2, A, "PEM", ctx.node_spec))
     assert [r.volume for r in ctx.status.nodes[2:]] == ["v-b"]
     ctx.status.nodes[2].machine = A.machine
@@ -150,7 +150,7 @@ def test_new_volume_waits_until_joiners_on_reused_volumes_are_scheduled() -> Non
 
 
 def test_wait_for_joiners_on_reused_volumes_has_a_time_limit() -> None:
-    ctx = context(status(A, record("b", ended=end()), volumes=[volume("v-a"), volume("v-b")]))
+    ctx = context(status(A, record("b", ended=terminated()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
     ctx.status.nodes[2].planned_at = ctx.now - PLACING
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))

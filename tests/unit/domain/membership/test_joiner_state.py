@@ -34,18 +34,18 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     ended_container,
+    host_record,
     machine,
     node_id,
     observation,
-    on,
     pending,
     pod,
     quorum,
     record,
     spec,
     status,
+    terminated,
     view,
     volume,
 )
@@ -77,10 +77,10 @@ NOT_STARTED = {"j": pod("j", ccf=ContainerView(), stage=ContainerView())}
     ("fields", "observed", "stop", "counts"),
     [
         pytest.param({}, {}, None, False, id="it runs"),
-        pytest.param({"ended": end()}, {}, "NotJoined", True, id="it has ended"),
-        pytest.param({"ended": end()}, {"trusted": "j"}, None, False, id="it is the members' to remove"),
-        pytest.param({"ended": end(), "joined_at": at(0)}, {}, None, False, id="it had joined"),
-        pytest.param({"ended": end(), "stop": "Retired"}, {}, "Retired", False, id="it was told to stop"),
+        pytest.param({"ended": terminated()}, {}, "NotJoined", True, id="it has ended"),
+        pytest.param({"ended": terminated()}, {"trusted": "j"}, None, False, id="it is the members' to remove"),
+        pytest.param({"ended": terminated(), "joined_at": at(0)}, {}, None, False, id="it had joined"),
+        pytest.param({"ended": terminated(), "stop": "Retired"}, {}, "Retired", False, id="it was told to stop"),
         pytest.param({"join_target": "gone"}, {}, "TargetGone", False, id="whom it asks is forgotten"),
         pytest.param({"rolled_back_since": at(10)}, {"after": 40}, None, False, id="it may just look rolled back"),
         pytest.param({"rolled_back_since": at(10)}, {"after": 41}, "RolledBack", True, id="rolled back"),
@@ -136,22 +136,28 @@ def test_every_joiner_state_has_a_consequence() -> None:
 
 
 def test_joiner_whose_target_terminated_is_stopped_without_counting_as_a_failure() -> None:
-    ctx = after_joiner_check(joiner(join_target="b"), record("b", ended=end()))
+    ctx = after_joiner_check(joiner(join_target="b"), record("b", ended=terminated()))
     assert ctx.status.nodes[1].stop == "TargetGone"
     assert ctx.status.join_failures is None
 
 
 def test_join_failure_records_the_exit_code_and_the_termination_time() -> None:
-    failures = after_joiner_check(joiner(ended=end(after=7))).status.join_failures
+    failures = after_joiner_check(joiner(ended=terminated(after=7))).status.join_failures
     assert failures is not None
     assert (failures.count, failures.last_at) == (1, at(7))
     assert "137" in failures.message
 
 
 def test_join_failure_on_a_full_volume_records_the_missing_bytes() -> None:
-    said = json.dumps({"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free", "missingBytes": 4})
+    reported = json.dumps(
+        {"outcome": "NoRoom", "error": "9 bytes are to be received, and 5 are free", "missingBytes": 4}
+    )
     full = Ended(
-        evidence=TerminationEvidence.NEVER_STARTED, at=START, never_ran=NeverRan.STAGE_FAILED, exit_code=8, message=said
+        evidence=TerminationEvidence.NEVER_STARTED,
+        at=START,
+        never_ran=NeverRan.STAGE_FAILED,
+        exit_code=8,
+        message=reported,
     )
     failures = after_joiner_check(joiner(ended=full)).status.join_failures
     assert failures is not None
@@ -223,7 +229,7 @@ def test_start_deadline_does_not_apply_to_a_joiner_that_has_run() -> None:
 
 def test_corrected_spec_resets_the_join_backoff_and_the_failure_count() -> None:
     failures = JoinFailures(count=9, last_at=at(0), spec_digest=pod_spec_digest(spec(image="mistyped")))
-    of = status(A, joiner(ended=end(after=1), spec_digest=pod_spec_digest(spec())), join_failures=failures)
+    of = status(A, joiner(ended=terminated(after=1), spec_digest=pod_spec_digest(spec())), join_failures=failures)
     corrected, as_before = (context(of, after=1, spec=spec(image=image)) for image in ("ccf:7", "mistyped"))
     assert may_plan_joiner(corrected, corrected.spec)
     assert not may_plan_joiner(as_before, as_before.spec)
@@ -277,10 +283,10 @@ def network(**joiner: Any) -> NetworkStatus:
         "started_at": None,
         "state": PodState.PULLING,
         "state_since": at(0),
-        "machine": on("m2"),
+        "machine": host_record("m2"),
         "spec_digest": pod_spec_digest(spec()),
     }
-    dead = record("a", command=Command.START, ended=end())
+    dead = record("a", command=Command.START, ended=terminated())
     joiners = (record("j", **{**known, **joiner}), record("k", **known))
     return status(dead, *joiners, configuration=configuration("a"))
 
@@ -347,7 +353,7 @@ def test_suspected_loss_with_unstarted_joiners_suggests_pod_deletion_instead_of_
 
 # Trusted joiners
 
-B, GONE = record("b"), record("c", ended=end())
+B, GONE = record("b"), record("c", ended=terminated())
 ROWS = {"a": "Trusted", "b": "Trusted", "j": "Trusted"}
 
 
@@ -386,9 +392,9 @@ def test_joiner_is_not_orphaned_while_a_join_response_may_be_in_flight(after: fl
 
 
 def test_joiner_is_not_orphaned_just_after_a_termination_or_reconfiguration() -> None:
-    assert not is_orphaned(joiner_through_c(), record("c", ended=end(after=5)))
+    assert not is_orphaned(joiner_through_c(), record("c", ended=terminated(after=5)))
     known = configuration("a", "b", "j")
-    assert not is_orphaned(joiner_through_c(), GONE, known=known.model_copy(update={"seen_at": end(after=5).at}))
+    assert not is_orphaned(joiner_through_c(), GONE, known=known.model_copy(update={"seen_at": terminated(after=5).at}))
 
 
 @pytest.mark.parametrize(
@@ -429,7 +435,7 @@ def test_joiner_is_not_orphaned_while_a_configuration_is_pending() -> None:
 
 
 def test_terminated_trusted_joiner_is_left_for_the_members_to_remove() -> None:
-    of = status(A, B, joiner(ended=end()), configuration=configuration("a", "b", "j"))
+    of = status(A, B, joiner(ended=terminated()), configuration=configuration("a", "b", "j"))
     plan = decide(observation(of, answers=quorum("a", "b", members="abj")))
     assert [record.stop for record in plan.status.nodes[:3]] == [None, None, None]
 
@@ -438,7 +444,7 @@ def test_orphaned_joiner_is_stopped_then_replaced_and_removed_after_it_terminate
     ctx = context_with(joiner_through_c(), GONE, after=31)
     ensure_nodes(ctx, view(ctx))
     assert {r.name: r.stop for r in ctx.status.nodes if r.ended is None} == {"a": None, "b": None, "j": "TargetGone"}
-    asked_c = joiner_through_c(stop="TargetGone", ended=end(after=32))
+    asked_c = joiner_through_c(stop="TargetGone", ended=terminated(after=32))
     later = context_with(asked_c, GONE, said={n: s for n, s in node_answers().items() if n != "j"}, after=33)
     asked = ensure_nodes(later, view(later))
     assert asked.ended == (node_id("j"),)

@@ -62,12 +62,12 @@ def test_nodes_that_follow_the_primary_of_an_open_service_are_serving() -> None:
 
 
 def test_untrusted_node_or_node_that_does_not_follow_the_primary_is_not_serving() -> None:
-    said = quorum("a", "b")
-    said["c"] = answers("c", configs=[config("a", "b")], primary="a")
-    assert serving(said) == {"a", "b"}
-    said = quorum("a", "b", members="abc")
-    said["c"] = answers("c", configs=[config(*"abc")])
-    assert serving(said) == {"a", "b"}
+    responses = quorum("a", "b")
+    responses["c"] = answers("c", configs=[config("a", "b")], primary="a")
+    assert serving(responses) == {"a", "b"}
+    responses = quorum("a", "b", members="abc")
+    responses["c"] = answers("c", configs=[config(*"abc")])
+    assert serving(responses) == {"a", "b"}
 
 
 def test_unreachable_nodes_keep_their_traffic_while_the_operator_sees_no_primary() -> None:
@@ -119,9 +119,9 @@ def after_election(**fields: Any) -> dict[str, NodeAnswers]:
 
     The previous primary `c` trusted `j`, but that transaction was rolled back.
     """
-    said = quorum("a", "b", members="abc", **{"view": 4, "commit": "4.22", "rows": ROWS, **fields})
+    responses = quorum("a", "b", members="abc", **{"view": 4, "commit": "4.22", "rows": ROWS, **fields})
     rolled_back = [config(*"abc"), config(*"abcj", seqno=21)]
-    return {**said, "j": answers("j", configs=rolled_back, commit="2.20")}
+    return {**responses, "j": answers("j", configs=rolled_back, commit="2.20")}
 
 
 def updated_joiner(said: dict[str, NodeAnswers], of: NodeRecord | None = None, *, after: float = 0) -> NodeRecord:

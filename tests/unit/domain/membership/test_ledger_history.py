@@ -32,7 +32,6 @@ from unit.domain.given import (
     chosen_node,
     claim,
     context,
-    end,
     pending,
     pod,
     record,
@@ -40,6 +39,7 @@ from unit.domain.given import (
     spec,
     status,
     survey,
+    terminated,
     volume,
 )
 
@@ -224,8 +224,8 @@ def test_finished_sender_is_deleted_so_that_it_can_be_recreated(phase: str) -> N
     [
         {"read": {"j": ReadProgress(5, 9)}},
         {"joiner": JOINER.model_copy(update={"stop": StopReason.NOT_NEEDED})},
-        {"joiner": JOINER.model_copy(update={"ended": end()})},
-        {"leader": record("a", ended=end())},
+        {"joiner": JOINER.model_copy(update={"ended": terminated()})},
+        {"leader": record("a", ended=terminated())},
         {"leader": record("a", stop=StopReason.RETIRED)},
     ],
     ids=["served", "stopped", "ended", "the source has ended", "the source stops"],
@@ -264,7 +264,7 @@ def test_source_rotates_after_a_joiner_received_no_snapshot(
 
 @pytest.mark.parametrize("failures", [JoinFailures(count=1, last_at=START, no_snapshot=True), None])
 def test_sender_on_the_volume_of_a_terminated_node_is_deleted(failures: JoinFailures | None) -> None:
-    nodes = [record("a", serving=True), record("b", ended=end())]
+    nodes = [record("a", serving=True), record("b", ended=terminated())]
     ctx = context(
         status(*nodes, JOINER, join_failures=failures),
         pods={"j": STAGING_POD, SENDER: sender("v-b")},
@@ -316,14 +316,14 @@ def test_active_joiner_without_a_snapshot_counts_as_copying_a_long_ledger(
     last_signed: int, joiner: dict[str, Any], said: str | None, after: int, expected: bool
 ) -> None:
     coming = record("j", **{"join_target": "a", **joiner})
-    heard = {**primary_answers(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
-    ctx = context(status(LEADER, coming), answers=heard, spec=SMALL, after=after)
+    responses = {**primary_answers(last_signed), **({"j": answers("j", state=said)} if said is not None else {})}
+    ctx = context(status(LEADER, coming), answers=responses, spec=SMALL, after=after)
     assert is_copying_long_ledger(ctx, LEADER) is expected
 
 
 def test_a_waiting_joiner_that_refuses_to_report_its_state_copies_nothing():
-    heard = {**primary_answers(100), "j": pending("j")}
-    ctx = context(status(LEADER, record("j", join_target="a")), answers=heard, spec=SMALL)
+    responses = {**primary_answers(100), "j": pending("j")}
+    ctx = context(status(LEADER, record("j", join_target="a")), answers=responses, spec=SMALL)
     assert not is_copying_long_ledger(ctx, LEADER)
 
 
@@ -355,8 +355,8 @@ def test_ledger_with_few_large_entries_counts_as_long(size: int, expected: bool)
 
 def test_joiner_that_started_from_a_snapshot_is_not_copying_a_long_ledger() -> None:
     coming = record("j", join_target="a", history=LedgerHistory())
-    heard = {**primary_answers(100), "j": started_from(50, answers("j", state="PartOfNetwork"))}
-    assert not is_copying_long_ledger(context(status(LEADER, coming), answers=heard, spec=SMALL), LEADER)
+    responses = {**primary_answers(100), "j": started_from(50, answers("j", state="PartOfNetwork"))}
+    assert not is_copying_long_ledger(context(status(LEADER, coming), answers=responses, spec=SMALL), LEADER)
 
 
 @pytest.mark.parametrize(

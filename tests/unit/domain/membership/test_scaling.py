@@ -20,7 +20,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     ended_container,
     node_id,
     pending,
@@ -29,6 +28,7 @@ from unit.domain.given import (
     record,
     spec,
     status,
+    terminated,
     view,
 )
 
@@ -69,13 +69,13 @@ def test_existing_joiners_count_toward_the_desired_size() -> None:
 
 
 def test_members_are_asked_to_trust_a_replacement_and_remove_the_terminated_node() -> None:
-    dead = [*ABC[:2], record("c", ended=end())]
+    dead = [*ABC[:2], record("c", ended=terminated())]
     ctx, _ = scale(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
     assert len(planned(ctx)) == 1
     rows = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
-    said = quorum("a", "b", members="abc", rows=rows)
-    said["j"] = pending("j")
-    ctx, asked = scale([*dead, record("j", join_target="a")], said, known=configuration("a", "b", "c"))
+    responses = quorum("a", "b", members="abc", rows=rows)
+    responses["j"] = pending("j")
+    ctx, asked = scale([*dead, record("j", join_target="a")], responses, known=configuration("a", "b", "c"))
     assert not planned(ctx)
     assert [r.name for r in asked.trust] == ["j"]
     assert asked.remove == (node_id("c"),)
@@ -98,11 +98,11 @@ def test_members_are_asked_to_trust_one_joiner_at_a_time_if_the_ledger_is_long(
     trusted: str, tx_count: int, from_snapshot: str, silent: str, expected: str
 ) -> None:
     rows = {name: "Trusted" if name in trusted else "Pending" for name in "abcde"}
-    said = quorum("a", "b", "c", members=trusted, rows=rows) | {it: pending(it) for it in "de" if it not in silent}
+    responses = quorum("a", "b", "c", members=trusted, rows=rows) | {it: pending(it) for it in "de" if it not in silent}
     staged = ended_container(0, message=termination_message(Report(Outcome.STAGED, 0, snapshot=15)))
     ctx = context(
         status(*(record(it, joined_at=at(0)) for it in "abc"), *(record(it, join_target="a") for it in "de")),
-        answers=said,
+        answers=responses,
         pods={it: pod(it, stage=staged) if it in from_snapshot else pod(it) for it in "abcde"},
         spec=spec(nodes=5, snapshots={"txCount": tx_count}),
     )
@@ -118,14 +118,14 @@ def test_trusted_joiner_without_recent_acknowledgements_does_not_delay_other_joi
     heard_before_ms: int, expected: list[str]
 ) -> None:
     rows = {name: "Pending" if name == "e" else "Trusted" for name in "abcde"}
-    said = quorum("a", "b", "c", members="abcd", rows=rows) | {it: pending(it) for it in "de"}
-    consensus = said["a"].consensus
+    responses = quorum("a", "b", "c", members="abcd", rows=rows) | {it: pending(it) for it in "de"}
+    consensus = responses["a"].consensus
     assert consensus is not None
     acks = {**consensus.acks, node_id("d"): Ack(0, heard_before_ms)}
-    said["a"] = replace(said["a"], consensus=replace(consensus, acks=acks))
+    responses["a"] = replace(responses["a"], consensus=replace(consensus, acks=acks))
     ctx = context(
         status(*(record(it, joined_at=at(0)) for it in "abc"), *(record(it, join_target="a") for it in "de")),
-        answers=said,
+        answers=responses,
         spec=spec(nodes=5, snapshots={"txCount": 10}),
     )
     assert [it.name for it in ensure_nodes(ctx, view(ctx)).trust] == expected
@@ -163,11 +163,11 @@ def test_joiner_trusted_before_its_id_is_known_is_not_surplus() -> None:
 
 
 def test_removable_node_is_stopped_and_its_row_is_deleted_after_it_terminates() -> None:
-    said = quorum("a", "b", members="ab", removable=["c"])
-    ctx, _ = scale(ABC, said, nodes=2)
+    responses = quorum("a", "b", members="ab", removable=["c"])
+    ctx, _ = scale(ABC, responses, nodes=2)
     assert stops(ctx) == {"c": "Retired"}
     assert not [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)]
-    ctx, _ = scale([*ABC[:2], record("c", stop="Retired", ended=end())], said, nodes=2)
+    ctx, _ = scale([*ABC[:2], record("c", stop="Retired", ended=terminated())], responses, nodes=2)
     assert [e for e in ctx.effects if isinstance(e, DeleteRetiredNode)] == [DeleteRetiredNode("a", node_id("c"))]
 
 
@@ -196,18 +196,18 @@ def test_rolled_back_joiner_is_stopped_and_replaced_after_a_delay() -> None:
     ctx, _ = scale(of, quorum("a", "b"), after=40)
     assert stops(ctx) == {"j": "RolledBack"}
     assert not planned(ctx), "not at once: something may be wrong that the next would run into, too"
-    ctx.status.nodes[2].ended = end()
+    ctx.status.nodes[2].ended = terminated()
     again, _ = scale(ctx.status.nodes, quorum("a", "b"), after=60)
     assert len(planned(again)) == 1
 
 
 def test_terminated_node_outside_the_configuration_is_marked_as_gone() -> None:
-    ctx, _ = scale([*ABC[:2], record("c", ended=end(), joined_at=end().at)], quorum("a", "b"), nodes=2)
+    ctx, _ = scale([*ABC[:2], record("c", ended=terminated(), joined_at=terminated().at)], quorum("a", "b"), nodes=2)
     assert stops(ctx) == {"c": "Gone"}
 
 
 def test_failed_joiner_is_not_replaced_immediately() -> None:
-    ctx, _ = scale([ABC[0], record("j", join_target="a", ended=end())], quorum("a"), nodes=2)
+    ctx, _ = scale([ABC[0], record("j", join_target="a", ended=terminated())], quorum("a"), nodes=2)
     assert stops(ctx) == {"j": "NotJoined"}
     assert not planned(ctx)
     again, _ = scale([ABC[0]], quorum("a"), nodes=2)
@@ -219,6 +219,6 @@ def test_members_are_not_asked_to_trust_a_joiner_whose_row_has_expired(
     row: dict[str, str], expected: list[str]
 ) -> None:
     """From 7.0.16, CCF removes the row of a joiner that has sent no join request for an hour (CCF #8173)."""
-    said = {**quorum("a", rows={"a": "Trusted", **row}), "j": pending("j")}
-    _, asked = scale([ABC[0], record("j", join_target="a")], said, nodes=2)
+    responses = {**quorum("a", rows={"a": "Trusted", **row}), "j": pending("j")}
+    _, asked = scale([ABC[0], record("j", join_target="a")], responses, nodes=2)
     assert [r.name for r in asked.trust] == expected

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import Participation, QuorumStatus
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objection
-from unit.domain.given import START, end, quorum_without, record, status
+from unit.domain.given import START, quorum_without, record, status, terminated
 
 HEALTHY = QuorumStatus()
 
@@ -17,11 +17,11 @@ HEALTHY = QuorumStatus()
     [
         ({}, {}, HEALTHY, None),
         ({}, {}, quorum_without("another"), None),
-        ({"joined_at": START}, {"ended": end()}, HEALTHY, None),
+        ({"joined_at": START}, {"ended": terminated()}, HEALTHY, None),
         ({"awaits_dns": True}, {}, HEALTHY, TrustObjection.NAME_UNRESOLVED),
-        ({"ended": end()}, {}, HEALTHY, TrustObjection.ENDED),
+        ({"ended": terminated()}, {}, HEALTHY, TrustObjection.ENDED),
         ({"stop": StopReason.NOT_NEEDED}, {}, HEALTHY, TrustObjection.STOPPING),
-        ({}, {"ended": end()}, HEALTHY, TrustObjection.TARGET_GONE),
+        ({}, {"ended": terminated()}, HEALTHY, TrustObjection.TARGET_GONE),
         ({}, {"stop": StopReason.RETIRED}, HEALTHY, TrustObjection.TARGET_GONE),
         ({}, {}, quorum_without("target"), TrustObjection.TARGET_SILENT),
         ({}, {}, quorum_without("target", Participation.NOT_REPORTED), TrustObjection.TARGET_SILENT),

@@ -25,12 +25,12 @@ from unit.domain.given import (
     candidate,
     claim,
     context,
-    end,
     ended_container,
     pod,
     record,
     spec,
     status,
+    terminated,
     volume,
 )
 
@@ -100,7 +100,7 @@ def test_missing_disk_space_depends_on_how_much_of_the_ledger_must_be_copied(
 
 def test_full_volume_is_retried_after_an_hour() -> None:
     """The volume is no longer measured, and an administrator may have freed disk space."""
-    of = status(record("a", ended=end(after=100)), volumes=[volume("v-a", check=scrubbed(0))])
+    of = status(record("a", ended=terminated(after=100)), volumes=[volume("v-a", check=scrubbed(0))])
     assert missing_room(context(of, after=100 + 3599), of.volumes[0]) > 0
     assert missing_room(context(of, after=100 + 3600), of.volumes[0]) == 0
 
@@ -112,10 +112,10 @@ def test_joiner_uses_only_volumes_with_enough_disk_space() -> None:
 
 
 def test_disk_space_reported_by_stage_is_recorded_once() -> None:
-    said = termination_message(Report(Outcome.STAGED, 1, room=DiskSpaceReport(free_bytes=5, ledger_bytes=9)))
+    reported = termination_message(Report(Outcome.STAGED, 1, room=DiskSpaceReport(free_bytes=5, ledger_bytes=9)))
     of = status(record("a", generation=1), volumes=[volume("v-a", room=staged(GIGABYTE))])
     observed = {
-        "pods": {"a": pod("a", stage=ended_container(0, message=said))},
+        "pods": {"a": pod("a", stage=ended_container(0, message=reported))},
         "claims": {"v-a": claim("v-a", capacity="1Gi")},
     }
     for after in (3, 60):
@@ -126,7 +126,7 @@ def test_disk_space_reported_by_stage_is_recorded_once() -> None:
 
 @pytest.mark.parametrize(
     ("other", "expected"),
-    [({}, 900), ({"stop": StopReason.LOSER}, 500), ({"ended": end()}, 500), ({"generation": 1}, 500)],
+    [({}, 900), ({"stop": StopReason.LOSER}, 500), ({"ended": terminated()}, 500), ({"generation": 1}, 500)],
     ids=["the longest", "not that of a loser", "nor of a node that has ended", "nor of one before it on its volume"],
 )
 def test_joiner_is_planned_with_the_largest_ledger_size_of_the_current_nodes(
@@ -169,7 +169,9 @@ def test_spare_volume_provides_the_ledger_size_except_in_a_recovery() -> None:
 
 def test_full_volumes_are_ranked_last_with_the_oldest_failure_first() -> None:
     refused = {"never_ran": NeverRan.STAGE_FAILED, "exit_code": ExitCode.NO_ROOM}
-    nodes = [record(name, ended=end(after=it).model_copy(update=refused)) for name, it in {"a": 9, "b": 5}.items()]
+    nodes = [
+        record(name, ended=terminated(after=it).model_copy(update=refused)) for name, it in {"a": 9, "b": 5}.items()
+    ]
     names = ("v-a", "v-b", "v-c")
     ctx = context(status(*nodes, volumes=[volume(it) for it in names]), claims={it: claim(it) for it in names})
     ctx.status.configuration = None

@@ -52,11 +52,11 @@ def test_recorded_user_overrides_a_changed_user_in_the_spec() -> None:
 
 def test_ignored_user_in_the_spec_is_reported_as_an_obstacle(wording) -> None:
     of = status(record("a"), run_as_user=1000)
-    told = decide(observation(of, requested_user=2000)).status.obstacles
-    assert [(one.object, one.reason) for one in told] == [("CCFNetwork bank", "OtherUser")]
-    assert "2000" in told[0].message
-    assert "1000" in told[0].message
-    assert told[0].message == wording
+    reported = decide(observation(of, requested_user=2000)).status.obstacles
+    assert [(one.object, one.reason) for one in reported] == [("CCFNetwork bank", "OtherUser")]
+    assert "2000" in reported[0].message
+    assert "1000" in reported[0].message
+    assert reported[0].message == wording
     assert decide(observation(of, requested_user=1000)).status.obstacles == []
 
 

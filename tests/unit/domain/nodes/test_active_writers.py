@@ -15,14 +15,14 @@ from unit.domain.given import (
     attempt,
     candidate,
     configuration,
-    end,
     ended_container,
+    host_record,
     machine,
     observation,
-    on,
     pod,
     record,
     status,
+    terminated,
 )
 
 WRITER_REPORT = json.dumps({"version": 1, "error": "gen-0/ledger/ledger_9 went from 4 to 9 bytes", "alive": ["a"]})
@@ -55,9 +55,9 @@ def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **
     )
     trying = candidate("a", node="r-a", generation=1)
     nodes = [
-        record("a", ended=end(former), machine=on()),
-        record("b", ended=end(), machine=on("m2")),
-        record("c", machine=on("m2")),
+        record("a", ended=terminated(former), machine=host_record()),
+        record("b", ended=terminated(), machine=host_record("m2")),
+        record("c", machine=host_record("m2")),
         tried,
     ]
     known = status(*nodes, attempt=attempt(trying), configuration=configuration("a", "b", "c"))

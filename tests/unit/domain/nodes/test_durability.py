@@ -66,9 +66,11 @@ def doubt_after(*observations, durability=None, evidence=REPORTED, kept=True):
 
     Each is the state of its Kubernetes node m1 (None if deleted), and the Kubernetes node that has read its ledger.
     """
-    node = given.record("a", durability=durability, ended=given.end(evidence, kept=kept))
+    node = given.record("a", durability=durability, ended=given.terminated(evidence, kept=kept))
     for host, read_on in observations:
-        reader = given.record("r", volume="v-a", generation=1, command=Command.RECOVER, machine=given.on(read_on or ""))
+        reader = given.record(
+            "r", volume="v-a", generation=1, command=Command.RECOVER, machine=given.host_record(read_on or "")
+        )
         status = given.status(node, *([reader] if read_on else []))
         machines = {"m1": given.machine(**host)} if host is not None else {}
         context = given.context(status, machines=machines, pods={"r": staged("r", synced=0)})
@@ -109,9 +111,9 @@ def test_a_synchronous_ledger_is_intact_once_its_writer_provably_stopped(durabil
     assert doubt_after(observation, durability=durability, evidence=evidence, kept=False) is doubt
 
 
-@pytest.mark.parametrize(("durable", "cached_on"), [(None, given.on()), (True, None)])
+@pytest.mark.parametrize(("durable", "cached_on"), [(None, given.host_record()), (True, None)])
 def test_the_annotation_names_the_host_that_may_still_cache_the_ledger(durable, cached_on):
-    status = given.status(given.record("a", ended=given.end().model_copy(update={"durable": durable})))
+    status = given.status(given.record("a", ended=given.terminated().model_copy(update={"durable": durable})))
     annotation = annotation_of(given.context(status), status.volumes[0])
     assert (annotation.disk_kept, annotation.cached_on) == (True, cached_on)
 
@@ -131,13 +133,13 @@ def test_the_annotation_names_the_host_that_may_still_cache_the_ledger(durable, 
 def test_a_single_node_of_a_recent_version_may_lack_reported_commits(version, members, ledger_ends_with, doubt):
     survey = given.survey(configurations={10: members, 15: ledger_ends_with})
     attempt = given.attempt(given.recovered("a", "2.20", survey=survey), members=members)
-    status = given.status(given.record("a", ended=given.end(), ccf_version=version), attempt=attempt)
+    status = given.status(given.record("a", ended=given.terminated(), ccf_version=version), attempt=attempt)
     assert why_writes_may_be_lost(status, Recovery(trust_machine_disks=True), given.node_id("a")) is doubt
 
 
 @pytest.mark.parametrize(("exit_code", "is_intact"), [(0, True), (137, False)])
 def test_a_single_node_that_exited_normally_has_written_everything(exit_code, is_intact):
-    node = given.record("a", ended=given.end().model_copy(update={"exit_code": exit_code}), ccf_version="7.0.24")
+    node = given.record("a", ended=given.terminated().model_copy(update={"exit_code": exit_code}), ccf_version="7.0.24")
     status = given.status(node, configuration=given.configuration("a"))
     assert (why_writes_may_be_lost(status, Recovery(), node.node_id) is None) == is_intact
     assert annotation_of(given.context(status), status.volumes[0]).disk_kept == is_intact

@@ -170,8 +170,8 @@ def test_image_that_the_network_has_run_is_not_probed(node: NodeRecord) -> None:
     ctx = reconcile(status(node))
     assert not is_awaited(ctx)
     assert list(probe_changes(ctx)) == []
-    told = [one.version for one in ctx.status.images]
-    assert told == (["7.0.3"] if node.ccf_version is not None else [])
+    reported = [one.version for one in ctx.status.images]
+    assert reported == (["7.0.3"] if node.ccf_version is not None else [])
 
 
 def test_image_is_not_probed_while_a_referenced_input_is_missing() -> None:

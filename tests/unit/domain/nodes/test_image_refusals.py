@@ -21,10 +21,10 @@ from unit.domain.given import (
     candidate,
     configuration,
     context,
-    made_of,
     observation,
     quorum,
     record,
+    record_with_image,
     service,
     spec,
     status,
@@ -216,5 +216,5 @@ def test_refused_image_blocks_a_recovery_until_the_spec_is_corrected() -> None:
 
 
 def test_version_reported_by_the_image_overrides_the_spec_for_new_nodes() -> None:
-    ctx = context(status(made_of("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
+    ctx = context(status(record_with_image("a", ccf_version="ccf-7.0.22")), spec=spec(ccfVersion="6.0.28"))
     assert new_node(ctx, volume("v"), Command.RECOVER, ctx.node_spec).image_version == "7.0.22"

@@ -10,7 +10,7 @@ from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
-from unit.domain.given import START, configuration, end, observation, pod, quorum, record, status
+from unit.domain.given import START, configuration, observation, pod, quorum, record, status, terminated
 
 NEW = record("new", join_port=8444)
 
@@ -21,7 +21,7 @@ NEW = record("new", join_port=8444)
         (NEW, NEW, 8444),
         (record("old"), NEW, 8080),
         (NEW, record("old"), 8080),
-        (NEW, record("old", ended=end()), 8444),
+        (NEW, record("old", ended=terminated()), 8444),
         (record("new", join_port=8444, closed_endpoints=["/node/join"]), record("old"), 8444),
     ],
 )
@@ -36,7 +36,7 @@ def test_joiner_uses_the_join_port_only_if_the_client_port_is_closed_or_all_node
     [
         (record("joiner", join_port=8444, join_address="new:8444"), ["/node/join"]),
         (record("old"), []),
-        (record("old", ended=end()), ["/node/join"]),
+        (record("old", ended=terminated()), ["/node/join"]),
         (record("joiner", join_port=8444, join_address="old:8080"), []),
         (record("joiner", join_port=8444, join_address="old:8080", joined_at=START), ["/node/join"]),
     ],
@@ -52,8 +52,8 @@ def test_new_nodes_refuse_joins_on_the_client_port_unless_a_joiner_may_use_it(
     [
         (NEW, False),
         (record("old"), True),
-        (record("old", ended=end()), False),
-        (record("old", ended=end(TerminationEvidence.OUT_OF_SERVICE)), True),
+        (record("old", ended=terminated()), False),
+        (record("old", ended=terminated(TerminationEvidence.OUT_OF_SERVICE)), True),
     ],
 )
 def test_operator_interface_is_closed_to_peers_once_no_older_node_can_run(other: NodeRecord, peers_too: bool) -> None:

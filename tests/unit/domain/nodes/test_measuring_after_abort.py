@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.effects import ScrubSpareVolume
-from unit.domain.given import START, configuration, end, record, volume
+from unit.domain.given import START, configuration, record, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, changes, check, network
 from unit.domain.nodes.spare_scrubber import DELETE_SCRUBBER, spare_scrubber
 
@@ -17,7 +17,7 @@ NO_PRIMARY = QuorumStatus(unseen_since=START)
 
 
 def degraded(exit_code: int = 134, members: str = "abs", checked: Any = None, **fields: Any) -> NetworkStatus:
-    nodes = [*NODES, record("s", ended=end().model_copy(update={"exit_code": exit_code}))]
+    nodes = [*NODES, record("s", ended=terminated().model_copy(update={"exit_code": exit_code}))]
     status = network(nodes=nodes, phase=Phase.DEGRADED, configuration=configuration(*members), **fields)
     status.volumes.append(volume("v-s", check=checked))
     return status

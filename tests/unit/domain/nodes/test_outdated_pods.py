@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
-from unit.domain.given import claim, context, end, ended_container, pod, record, spec, status, volume
+from unit.domain.given import claim, context, ended_container, pod, record, spec, status, terminated, volume
 
 NOT_STARTED: dict[str, Any] = {"ccf": ContainerView(), "stage": ContainerView(), "images": {"ccf": "ccf:7"}}
 DONE = ContainerView(terminated=Terminated(0))
@@ -41,7 +41,7 @@ def test_unstarted_node_is_outdated_only_if_the_spec_has_changed() -> None:
         (NOT_STARTED, {"node_id": "f" * 64}),
         (NOT_STARTED, {"state": PodState.RUNNING}),
         (None, {}),
-        (NOT_STARTED, {"ended": end()}),
+        (NOT_STARTED, {"ended": terminated()}),
         (NOT_STARTED, {"stop": "Retired"}),
     ],
     ids=[

@@ -15,7 +15,7 @@ from ccf_operator.domain.presentation.service_summary import nodes_silent
 from ccf_operator.domain.quorum.service import FOREIGN_ACK_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
-from unit.domain.given import UID, configuration, context, end, node_id, quorum, record, spec, status, view
+from unit.domain.given import UID, configuration, context, node_id, quorum, record, spec, status, terminated, view
 
 NEXT_NODE = 20
 LOST = names.node_name("bank", UID, 3)
@@ -35,11 +35,11 @@ def network(*others):
 
 def observe(name, *, answering="abc", ack=None, nodes=3):
     """Return a reconcile in which node x publishes `name`. Without a name, no node reports the row of x."""
-    said = quorum(*answering, members="abcx")
-    leader = said["a"]
+    responses = quorum(*answering, members="abcx")
+    leader = responses["a"]
     acks = {**leader.consensus.acks, node_id("x"): ack or Ack(20, 60_000)}
-    said["a"] = replace(leader, nodes=(row(name),) if name else (), consensus=replace(leader.consensus, acks=acks))
-    return context(network(), answers=said, spec=spec(nodes=nodes))
+    responses["a"] = replace(leader, nodes=(row(name),) if name else (), consensus=replace(leader.consensus, acks=acks))
+    return context(network(), answers=responses, spec=spec(nodes=nodes))
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ def test_the_published_name_proves_that_a_node_is_the_networks_own(name, is_own)
 
 
 def test_a_pending_node_with_the_name_of_a_terminated_joiner_is_not_abandoned() -> None:
-    assert abandoned_rows(network(record(LOST, ended=end())), "bank", UID, [row(LOST, "Pending")]) == ()
+    assert abandoned_rows(network(record(LOST, ended=terminated())), "bank", UID, [row(LOST, "Pending")]) == ()
 
 
 @pytest.mark.parametrize(

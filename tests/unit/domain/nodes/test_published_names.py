@@ -18,7 +18,7 @@ from ccf_operator.domain.spec_digests import revision_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.model import names
 from unit.domain import given
-from unit.domain.given import START, end, record, spec, status
+from unit.domain.given import START, record, spec, status, terminated
 
 HOST = "j.bank-nodes.default.new.test"
 LONGEST = ".".join(["a" * 63, "b" * (names.MAX_DNS_SUFFIX - 64)])
@@ -34,7 +34,7 @@ def reconcile(resolution: Resolution | None, after: float = 5, suffix: str | Non
     first = record("a", joined_at=START, command=Command.START, dns_suffix="old.test")
     second = joiner()
     if nodes == 1:
-        first = given.made_of("a", joined_at=START, command=Command.START, dns_suffix="old.test")
+        first = given.record_with_image("a", joined_at=START, command=Command.START, dns_suffix="old.test")
         second = joiner(
             image=first.image, entrypoint=first.entrypoint, revision=revision_digest(spec(dnsSuffix=suffix))
         )
@@ -98,7 +98,7 @@ def test_members_are_asked_to_trust_a_joiner_only_after_its_name_resolves(resolu
         ({}, {HOST}),
         ({"started_at": None}, set()),
         ({"awaits_dns": None}, set()),
-        ({"ended": end()}, set()),
+        ({"ended": terminated()}, set()),
         ({"stop": StopReason.NOT_NEEDED}, set()),
     ],
 )

@@ -37,18 +37,18 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     ended_container,
+    host_record,
     labels_of,
     machine,
     node_id,
-    on,
     pod,
     quorum,
     record,
     recovered,
     spec,
     status,
+    terminated,
     view,
     volume,
 )
@@ -106,32 +106,32 @@ def test_disk_is_not_assumed_intact_if_the_node_is_first_seen_after_it_terminate
 
 
 def test_node_id_is_recorded_at_first_contact_and_never_overwritten() -> None:
-    said = {"a": NodeAnswers(reached=True, node_id=node_id("x"))}
-    assert only_node(reconcile(status(record("a", node_id=None)), answers=said)).node_id == node_id("x")
-    assert only_node(reconcile(status(A), answers=said)).node_id == node_id("a")
+    responses = {"a": NodeAnswers(reached=True, node_id=node_id("x"))}
+    assert only_node(reconcile(status(record("a", node_id=None)), answers=responses)).node_id == node_id("x")
+    assert only_node(reconcile(status(A), answers=responses)).node_id == node_id("a")
 
 
 def test_reported_version_is_kept_when_the_node_stops_responding() -> None:
-    said = NodeAnswers(reached=True, node_id=node_id("a"), version="ccf-7.0.0")
-    heard = reconcile(status(A), answers={"a": said})
-    assert only_node(heard).ccf_version == "ccf-7.0.0"
-    assert only_node(reconcile(heard.status)).ccf_version == "ccf-7.0.0"
+    reported = NodeAnswers(reached=True, node_id=node_id("a"), version="ccf-7.0.0")
+    observed = reconcile(status(A), answers={"a": reported})
+    assert only_node(observed).ccf_version == "ccf-7.0.0"
+    assert only_node(reconcile(observed.status)).ccf_version == "ccf-7.0.0"
 
 
 def test_id_of_an_unreached_node_is_read_from_the_node_table() -> None:
     of = status(A, record("b", node_id=None))
-    said = {"a": answers("a", configs=[config("a", "b")], rows={"a": "Trusted", "b": "Trusted"})}
-    assert [r.node_id for r in reconcile(of, answers=said).status.nodes] == [node_id("a"), node_id("b")]
+    responses = {"a": answers("a", configs=[config("a", "b")], rows={"a": "Trusted", "b": "Trusted"})}
+    assert [r.node_id for r in reconcile(of, answers=responses).status.nodes] == [node_id("a"), node_id("b")]
 
 
 def test_id_of_an_unreached_recovery_joiner_is_read_from_the_node_table_of_the_winner() -> None:
     # The joiner was trusted and terminated between two reconciles. Only the node that waits for it knows its ID.
     winner = record("r-a", command=Command.RECOVER, attempt=1)
-    gone = record("j", attempt=1, node_id=None, ended=end())
+    gone = record("j", attempt=1, node_id=None, ended=terminated())
     of = status(winner, gone, attempt=attempt(recovered("a", "2.20"), winner=WINNER))
     rows = {"r-a": "Trusted", "j": "Trusted"}
-    said = {"r-a": answers("r-a", configs=[config("r-a"), config("r-a", "j")], key=NEW, rows=rows)}
-    assert [r.node_id for r in reconcile(of, answers=said).status.nodes] == [node_id("r-a"), node_id("j")]
+    responses = {"r-a": answers("r-a", configs=[config("r-a"), config("r-a", "j")], key=NEW, rows=rows)}
+    assert [r.node_id for r in reconcile(of, answers=responses).status.nodes] == [node_id("r-a"), node_id("j")]
 
 
 def test_note_is_cleared_when_its_cause_disappears(wording) -> None:
@@ -162,20 +162,20 @@ def test_termination_is_recorded_once_and_removes_the_node_from_traffic() -> Non
 
 def test_out_of_service_taint_does_not_prove_termination_of_a_responding_node() -> None:
     tainted = {"m1": machine(out_of_service=True)}
-    said = quorum("a")
-    assert only_node(reconcile(status(A), machines=tainted, answers=said)).ended is None
+    responses = quorum("a")
+    assert only_node(reconcile(status(A), machines=tainted, answers=responses)).ended is None
     assert only_node(reconcile(status(A), machines=tainted)).ended is not None
 
 
 def test_termination_based_on_a_taint_is_revoked_when_the_node_responds() -> None:
-    gone = record("a", ended=end(TerminationEvidence.OUT_OF_SERVICE))
+    gone = record("a", ended=terminated(TerminationEvidence.OUT_OF_SERVICE))
     ctx = reconcile(status(gone), pods={"a": pod("a")}, answers=quorum("a"))
     assert only_node(ctx).ended is None
     assert [r.reason for r in ctx.effects if isinstance(r, PublishEvent)] == ["NodeReturned"]
 
 
 def test_termination_reported_by_the_kubelet_is_kept_despite_a_response() -> None:
-    gone = record("a", ended=end())
+    gone = record("a", ended=terminated())
     assert only_node(reconcile(status(gone), pods={"a": pod("a")}, answers=quorum("a"))).ended is not None
 
 
@@ -188,7 +188,7 @@ def test_node_stopped_before_pod_creation_counts_as_terminated_unless_the_pod_ap
 def test_pod_with_the_same_name_and_another_uid_is_ignored() -> None:
     impostor = pod("a", uid="another", ccf=ended_container())
     assert only_node(reconcile(status(A), pods={"a": impostor})).ended is None
-    gone = record("a", ended=end(), stop="Fenced")
+    gone = record("a", ended=terminated(), stop="Fenced")
     assert only_node(reconcile(status(gone), pods={"a": impostor})).released
 
 
@@ -200,7 +200,7 @@ NO_STATUS = ContainerView()
 
 
 def test_never_started_evidence_is_revoked_once_the_node_has_an_id() -> None:
-    taken = record("a", node_id=None, ended=end(TerminationEvidence.NEVER_STARTED))
+    taken = record("a", node_id=None, ended=terminated(TerminationEvidence.NEVER_STARTED))
     learned = taken.model_copy(update={"node_id": node_id("a")})
     assert only_node(reconcile(status(taken), pods={"a": rejected()})).ended is not None
     assert only_node(reconcile(status(learned), pods={"a": rejected()})).ended is None
@@ -225,8 +225,8 @@ def test_uncertain_never_started_evidence_is_replaced_by_stronger_evidence() -> 
 
 
 def test_impostor_at_the_address_of_a_rejected_pod_is_not_reported() -> None:
-    said = {"a": NodeAnswers(impostor=True, problem="it is node 1234")}
-    assert "1234" not in (only_node(reconcile(status(A), pods={"a": rejected()}, answers=said)).note or "")
+    responses = {"a": NodeAnswers(impostor=True, problem="it is node 1234")}
+    assert "1234" not in (only_node(reconcile(status(A), pods={"a": rejected()}, answers=responses)).note or "")
 
 
 def test_pod_ip_is_kept_after_the_pod_loses_it() -> None:
@@ -247,8 +247,8 @@ def test_a_planned_node_gets_its_volume_and_its_pod() -> None:
 @pytest.mark.parametrize("heard", [True, False])
 def test_node_that_responded_after_its_host_was_registered_again_is_not_marked_terminated(heard: bool) -> None:
     pods, machines = {"a": pod("a")}, {"m1": machine(uid="another", boot_id="another")}
-    said = {"a": answers("a")} if heard else {}
-    first = reconcile(status(record("a", machine=on())), answers=said, pods=pods, machines=machines)
+    responses = {"a": answers("a")} if heard else {}
+    first = reconcile(status(record("a", machine=host_record())), answers=responses, pods=pods, machines=machines)
     assert (only_node(first).ended is None) is heard
     assert (only_node(reconcile(first.status, pods=pods, machines=machines)).ended is None) is heard
 
@@ -267,17 +267,21 @@ def test_node_that_responded_after_its_host_was_registered_again_is_not_marked_t
 def test_host_registered_again_with_the_same_boot_id_and_pod_does_not_prove_termination(
     there: MachineView, of: PodView | None, ended: bool
 ) -> None:
-    ctx = reconcile(status(record("a", machine=on())), pods={"a": of} if of is not None else {}, machines={"m1": there})
+    ctx = reconcile(
+        status(record("a", machine=host_record())), pods={"a": of} if of is not None else {}, machines={"m1": there}
+    )
     assert (only_node(ctx).ended is not None) is ended
 
 
 def test_wrong_host_in_the_record_is_corrected_from_the_pod() -> None:
-    ctx = reconcile(status(record("a", machine=on("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()})
-    assert only_node(ctx).machine == on()
+    ctx = reconcile(
+        status(record("a", machine=host_record("elsewhere"))), pods={"a": pod("a")}, machines={"m1": machine()}
+    )
+    assert only_node(ctx).machine == host_record()
     assert only_node(ctx).ended is None
 
 
-@pytest.mark.parametrize("ended", [end(), None])
+@pytest.mark.parametrize("ended", [terminated(), None])
 def test_candidate_is_not_created_while_the_previous_node_of_its_volume_is_alive(ended: Ended | None) -> None:
     planned = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, pod_uid=None)
     ctx = context(status(record("a", ended=ended), planned), pods={"a": pod("a")})
@@ -460,13 +464,13 @@ def test_nodes_of_the_recovering_network_get_the_trusted_label() -> None:
 
 
 def kept_records(of: NetworkStatus, *, led: bool = True, **observed: Any) -> set[str]:
-    said = quorum("a") if led else {}
-    ctx = context(of, answers=said, **observed)
+    responses = quorum("a") if led else {}
+    ctx = context(of, answers=responses, **observed)
     return {r.name for r in needed_records(ctx, led=view(ctx).primary is not None)}
 
 
 def released_node(name: str, **fields: Any) -> NodeRecord:
-    return record(name, ended=end(), released=True, stop="Retired", **fields)
+    return record(name, ended=terminated(), released=True, stop="Retired", **fields)
 
 
 def test_record_of_a_released_node_is_removed_once_no_configuration_includes_it() -> None:
@@ -482,7 +486,7 @@ def test_latest_first_node_record_is_kept_until_the_service_is_identified() -> N
 
 
 def test_record_is_kept_until_its_pod_and_config_map_are_gone() -> None:
-    of = status(A, record("b", ended=end()), configuration=configuration("a"))
+    of = status(A, record("b", ended=terminated()), configuration=configuration("a"))
     assert kept_records(of) == {"a", "b"}
     assert kept_records(
         status(A, released_node("b"), configuration=configuration("a")), config_maps=frozenset({"b"})
@@ -492,7 +496,7 @@ def test_record_is_kept_until_its_pod_and_config_map_are_gone() -> None:
 def test_record_of_a_joiner_that_ran_is_kept_until_a_primary_confirms_it_is_not_a_member() -> None:
     of = status(A, released_node("b"), configuration=configuration("a"))
     assert kept_records(of, led=False) == {"a", "b"}
-    never = record("b", ended=end(TerminationEvidence.NEVER_STARTED), released=True, stop="NotNeeded")
+    never = record("b", ended=terminated(TerminationEvidence.NEVER_STARTED), released=True, stop="NotNeeded")
     assert kept_records(status(A, never, configuration=configuration("a")), led=False) == {"a"}
 
 
@@ -534,4 +538,4 @@ def test_pvcs_are_identified_by_uid() -> None:
     assert context(of, claims={"v-a": claim("v-a", uid="another")}).claim("v-a") is None
     assert context(of, claims={}).claim("v-a") is None
     assert UID.startswith("0f1e2"), "the names above hold its first five characters"
-    assert on().uid == "uid-m1"
+    assert host_record().uid == "uid-m1"

@@ -26,13 +26,13 @@ from unit.domain.given import (
     claim,
     configuration,
     context,
-    end,
     ended_container,
-    on,
+    host_record,
     pod,
     record,
     service,
     spec,
+    terminated,
     volume,
 )
 from unit.domain.nodes.scrubbed_network import (
@@ -202,8 +202,8 @@ def test_zero_interval_or_read_write_once_pod_disables_scrubbing(storage: dict[s
 
 
 def finished_scrubber(report: ScrubReport | None, message: str = "", **fields: Any) -> PodView:
-    said = dump_report(report) if report is not None else message
-    end = Terminated(0 if report is not None else 1, message=said, finished_at=at(50))
+    reported = dump_report(report) if report is not None else message
+    end = Terminated(0 if report is not None else 1, message=reported, finished_at=at(50))
     return scrubber(phase="Succeeded", scanner=ContainerView(terminated=end), **fields)
 
 
@@ -339,7 +339,7 @@ def test_scrubber_stuck_in_deletion_does_not_block_other_volumes() -> None:
     assert changes(network(committed=500), scrubber(deleting=True)) == [ScrubVolume("b")]
 
 
-@pytest.mark.parametrize("over", [{"stop": StopReason.RETIRED}, {"ended": end()}], ids=["stops", "has ended"])
+@pytest.mark.parametrize("over", [{"stop": StopReason.RETIRED}, {"ended": terminated()}], ids=["stops", "has ended"])
 def test_scrubber_is_deleted_when_its_node_stops_or_terminates(over: dict[str, Any]) -> None:
     nodes = [NODES[0].model_copy(update=over), NODES[1]]
     assert DeletePod(SCRUB, f"uid-{SCRUB}") in changes(network(nodes=nodes), scrubber())
@@ -385,7 +385,7 @@ def test_keep_lineages_removes_only_superseded_generations_outside_a_recovery(
 
 
 def test_volume_of_a_node_without_a_recorded_host_is_not_scrubbed() -> None:
-    nodes = [record("a", serving=True, machine=None), record("b", serving=True, machine=on())]
+    nodes = [record("a", serving=True, machine=None), record("b", serving=True, machine=host_record())]
     assert changes(network(committed=500, nodes=nodes)) == [ScrubVolume("b")]
 
 

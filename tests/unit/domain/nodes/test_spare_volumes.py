@@ -36,8 +36,10 @@ def intact_condition(ctx: Draft) -> Condition:
 
 
 def after_scrub(of: NetworkStatus, **found: Any) -> Draft:
-    said = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
-    ctx = context_with(of, spare_scrubber(phase="Succeeded", scanner=ContainerView(terminated=said)), after=HOUR + 6)
+    reported = Terminated(0, message=dump_report(report(**{"up_to": TxID(2, 480), **found})), finished_at=at(HOUR + 5))
+    ctx = context_with(
+        of, spare_scrubber(phase="Succeeded", scanner=ContainerView(terminated=reported)), after=HOUR + 6
+    )
     update_ledger_checks(ctx)
     return ctx
 

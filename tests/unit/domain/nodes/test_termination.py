@@ -13,14 +13,14 @@ from ccf_operator.domain.nodes.termination import (
     prove_pod_termination,
 )
 from ccf_operator.domain.observation import ContainerView, MachineView, PodView, Terminated
-from unit.domain.given import START, at, ended_container, machine, on, pod, record
+from unit.domain.given import START, at, ended_container, host_record, machine, pod, record
 
 WAITING = ContainerView(waiting_reason="PodInitializing")
 DONE = ContainerView(terminated=Terminated(0))
 
 
 def pod_termination(view: PodView | None, *machines: MachineView, boot_id: str | None = "boot-m1") -> Ended | None:
-    return prove_pod_termination(on(boot_id=boot_id), view, {m.name: m for m in machines}, START)
+    return prove_pod_termination(host_record(boot_id=boot_id), view, {m.name: m for m in machines}, START)
 
 
 def evidence(view: PodView | None, *machines: MachineView) -> TerminationEvidence | None:
@@ -60,7 +60,7 @@ def test_missing_host_counts_as_deleted_even_if_it_was_never_recorded() -> None:
 
 
 def test_unreadable_host_list_does_not_prove_termination() -> None:
-    assert prove_pod_termination(on(), pod("n"), None, START) is None
+    assert prove_pod_termination(host_record(), pod("n"), None, START) is None
 
 
 def test_failed_stage_container_proves_that_the_node_never_started() -> None:
@@ -88,7 +88,7 @@ RAN = (record("n"), record("n", node_id=None, started_at=START))
         ({"stop": "Loser"}, True),
         ({}, False),
         ({"stop": "Loser", "pod_uid": None}, False),
-        ({"stop": "Loser", "machine": on()}, False),
+        ({"stop": "Loser", "machine": host_record()}, False),
         ({"stop": "Loser", "node_id": "n"}, False),
         ({"stop": "Loser", "started_at": START}, False),
     ],

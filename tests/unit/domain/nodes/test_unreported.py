@@ -22,7 +22,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     ended_container,
     machine,
     node_id,
@@ -32,6 +31,7 @@ from unit.domain.given import (
     record,
     spec,
     status,
+    terminated,
 )
 
 NO_STATUS = ContainerView()
@@ -137,9 +137,9 @@ def test_service_that_still_commits_is_healthy_despite_rejected_pods(wording) ->
 
 
 def test_rejected_minority_degrades_the_network_and_suggests_deleting_the_pod() -> None:
-    said = quorum("a", "b", members="abc")
-    first = decide(observation(network(), pods=pods("c"), answers=said))
-    plan = decide(observation(first.status, after=60, pods=pods("c"), answers=said))
+    responses = quorum("a", "b", members="abc")
+    first = decide(observation(network(), pods=pods("c"), answers=responses))
+    plan = decide(observation(first.status, after=60, pods=pods("c"), answers=responses))
     assert plan.status.phase is Phase.DEGRADED
     assert "kubectl -n default delete pod c" in plan.status.next_step.splitlines()
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
@@ -154,7 +154,7 @@ def test_recovery_starts_once_kubelets_report_that_the_rejected_majority_termina
 def test_quorum_loss_is_not_proven_if_joiners_may_have_run_unobserved() -> None:
     # While the operator was down, members trusted d and e, which made up for b and c. Then both pods were rejected.
     joiners = [record(n, node_id=None) for n in "de"]
-    of = status(record("a"), record("b", ended=end()), record("c", ended=end()), *joiners)
+    of = status(record("a"), record("b", ended=terminated()), record("c", ended=terminated()), *joiners)
     of.configuration = configuration("a", "b", "c")
     there = {"a": pod("a"), "d": rejected("d"), "e": rejected("e")}
     away = decide(observation(of, pods=there, watched_since=None))
@@ -167,8 +167,8 @@ def test_joiner_in_the_node_table_has_run_even_if_its_pod_was_rejected() -> None
     of = status(*ABC, new, configuration=configuration("a", "b", "c"))
     configs = (config("a", "b", "c", "d"),)
     rows = dict.fromkeys("abcd", "Trusted")
-    said = {n: answers(n, configs=configs, primary="a", rows=rows) for n in "abc"}
-    plan = decide(observation(of, pods={**pods(), "d": rejected("d")}, answers=said, watched_since=START))
+    responses = {n: answers(n, configs=configs, primary="a", rows=rows) for n in "abc"}
+    plan = decide(observation(of, pods={**pods(), "d": rejected("d")}, answers=responses, watched_since=START))
     found = plan.status.node("d")
     assert found is not None
     assert (found.node_id, found.ended) == (node_id("d"), None)

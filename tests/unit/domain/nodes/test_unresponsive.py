@@ -49,9 +49,9 @@ def test_known_node_is_reported_thirty_seconds_after_it_stops_responding(wording
     assert "connection timed out" in first_node(later).note
     assert first_node(later).note == wording
     assert unresponsive_nodes(later.status.nodes, later.now) == [first_node(later)]
-    heard = reconcile(later.status, answers("a"), 101 + REPORT_DELAY)
-    assert (first_node(heard).silence, first_node(heard).note) == (None, None)
-    again = reconcile(heard.status, TIMED_OUT, 102 + REPORT_DELAY)
+    observed = reconcile(later.status, answers("a"), 101 + REPORT_DELAY)
+    assert (first_node(observed).silence, first_node(observed).note) == (None, None)
+    again = reconcile(observed.status, TIMED_OUT, 102 + REPORT_DELAY)
     assert not is_unresponsive(first_node(again), again.now), "each unresponsive period is timed separately"
 
 

@@ -9,7 +9,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.volume_use import transactions_left, volume_use
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import summarize_filling
-from unit.domain.given import START, claim, configuration, context, end, record, status, volume
+from unit.domain.given import START, claim, configuration, context, record, status, terminated, volume
 
 
 def check(free: int | None, **fields: Any) -> LedgerCheck:
@@ -57,12 +57,12 @@ def test_remaining_transactions_are_estimated_from_the_average_size() -> None:
     assert transactions_left(check(500, ledger_bytes=100)) is None
 
 
-ABORTED = end().model_copy(update={"exit_code": 134})
+ABORTED = terminated().model_copy(update={"exit_code": 134})
 
 
 def aborted_at(message: str) -> dict[str, Any]:
-    said = f"Exception while processing message <{message}:1234> of size 300"
-    return {"ended": ABORTED.model_copy(update={"message": said})}
+    reported = f"Exception while processing message <{message}:1234> of size 300"
+    return {"ended": ABORTED.model_copy(update={"message": reported})}
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def aborted_at(message: str) -> dict[str, Any]:
         (10, {}, True),
         (100, {}, False),
         (10, {"ended": ABORTED}, True),
-        (10, {"ended": end()}, False),
+        (10, {"ended": terminated()}, False),
         (100, {"ended": ABORTED}, False),
         (900, aborted_at("::consensus::ledger_append"), True),
         (900, aborted_at("ccf::node_outbound"), True),

@@ -139,7 +139,7 @@ def test_unresponsive_running_node_is_an_obstacle_after_30_seconds(wording) -> N
     assert "10.0.0.1:8443" in message(unresponsive(), after=30)
     assert message(unresponsive(), after=30) == wording
     assert obstacle_ids(unresponsive(stop="NotNeeded"), after=30) == []
-    assert obstacle_ids(unresponsive(ended=given.end()), after=30) == []
+    assert obstacle_ids(unresponsive(ended=given.terminated()), after=30) == []
 
 
 def test_unregistered_joiner_is_an_obstacle(wording) -> None:
@@ -216,19 +216,21 @@ def test_injected_init_container_that_does_not_finish_is_an_obstacle(wording) ->
 
 def test_unready_pod_of_a_serving_node_is_an_obstacle_after_30_seconds(wording) -> None:
     why = NotReady("ContainersNotReady", "containers with unready status: [mesh]", given.START)
-    of, heard = given.status(given.record("a", serving=True)), given.quorum("a")
+    of, responses = given.status(given.record("a", serving=True)), given.quorum("a")
 
     def told(after: float, **fields: Any) -> list[str]:
-        return obstacle_ids(of, pods=pods(**{"ready": False, "not_ready": why, **fields}), after=after, answers=heard)
+        return obstacle_ids(
+            of, pods=pods(**{"ready": False, "not_ready": why, **fields}), after=after, answers=responses
+        )
 
     assert told(29) == []
     assert told(30) == ["Kubelet/Pod a/ContainersNotReady"]
-    text = message(of, pods=pods(ready=False, not_ready=why), after=30, answers=heard)
+    text = message(of, pods=pods(ready=False, not_ready=why), after=30, answers=responses)
     assert why.message in text
     assert text == wording
     assert told(30, not_ready=None) == []
     assert told(30, deleting=True) == []
-    assert obstacle_ids(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=heard) == []
+    assert obstacle_ids(given.status(given.record("a")), pods=pods(not_ready=why), after=30, answers=responses) == []
 
 
 def test_oom_kill_of_a_trusted_node_joiner_or_candidate_is_an_obstacle(wording) -> None:

@@ -32,7 +32,10 @@ def cluster(hosts):
 def placed(used, free="", *, extra=(), status=None, spec=None, **observed):
     """Return the draft of a network with one node on each of the `used` Kubernetes nodes."""
     places = dict(zip(NAMES, used.split(), strict=False))
-    nodes = [given.made_of(n, joined_at=given.at(0), serving=True, machine=given.on(m)) for n, m in places.items()]
+    nodes = [
+        given.record_with_image(n, joined_at=given.at(0), serving=True, machine=given.host_record(m))
+        for n, m in places.items()
+    ]
     known = {"configuration": given.configuration(*places), "quorum": QuorumStatus(verdict=Verdict.HEALTHY)}
     fields: dict[str, Any] = {"answers": given.quorum(*places), **cluster(f"{used} {free}"), **observed}
     return given.context(

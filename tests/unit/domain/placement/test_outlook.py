@@ -12,7 +12,7 @@ from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.presentation.placement_summary import summarize_placement
 from ccf_operator.domain.steps.placement import report_survival
 from ccf_operator.model.labels import ZONE
-from unit.domain.given import at, attempt, end, service
+from unit.domain.given import at, attempt, service, terminated
 from unit.domain.placement.placed_network import placed
 
 SHARED = {"pods": {"hostSpread": "Preferred"}}
@@ -78,7 +78,7 @@ def test_without_permission_to_read_kubernetes_nodes_only_the_hosts_are_known(wo
     assert summarize_placement(network).message == wording
 
 
-@pytest.mark.parametrize(("field", "value"), [("ended", end()), ("silence", Silence(since=at(0)))])
+@pytest.mark.parametrize(("field", "value"), [("ended", terminated()), ("silence", Silence(since=at(0)))])
 @pytest.mark.parametrize(("used", "survives"), [("a1 b1 c1", False), ("a1 b1 c1 d1 e1", True)])
 def test_an_unavailable_node_counts_as_already_lost(field, value, used, survives):
     network = placed(used, status={"quorum": QuorumStatus(verdict=Verdict.DEGRADED)})

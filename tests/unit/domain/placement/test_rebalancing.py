@@ -15,7 +15,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.rollout.rebalancing import MAX_FAILURES, updated_placement
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from unit.domain import given
-from unit.domain.given import at, made_of, on, view
+from unit.domain.given import at, host_record, record_with_image, view
 from unit.domain.placement.placed_network import cluster, placed
 from unit.releases.released import read
 
@@ -32,7 +32,7 @@ def next_placement(placement, used="a1 a2 b1", free="a3 c1", *, status=None, rol
 
 
 def joiner(host=None, **fields):
-    return [made_of("n", planned_at=at(1), machine=on(host) if host else None, **fields)]
+    return [record_with_image("n", planned_at=at(1), machine=host_record(host) if host else None, **fields)]
 
 
 @pytest.mark.parametrize(
@@ -163,7 +163,7 @@ def test_a_network_of_the_previous_release_moves_only_on_request(rollout, moves,
     nodes, volumes = list(status.live_nodes()), list(status.volumes)
     monkeypatch.setattr(given, "node_id", {record.name: record.node_id for record in nodes}.__getitem__)
     for record, host in zip(nodes, ("a1", "a2", "b1"), strict=True):
-        record.machine = on(host, f"boot-{host}")
+        record.machine = host_record(host, f"boot-{host}")
     spec = given.spec(image=nodes[0].image, command=nodes[0].entrypoint, rollout=rollout)
     assert status.high_water_mark is not None
     assert status.phase_since is not None

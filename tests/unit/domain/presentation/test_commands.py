@@ -28,7 +28,6 @@ from unit.domain.given import (
     candidate,
     config,
     configuration,
-    end,
     ended_container,
     observation,
     pod,
@@ -36,8 +35,9 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    terminated,
 )
-from unit.domain.recovery.both_services import both, seen_both
+from unit.domain.recovery.both_services import two_services_observation, two_services_status
 from unit.domain.world import World
 from unit.simulation.kubernetes_model import COPYING_RUNTIME
 
@@ -90,7 +90,7 @@ def names_taken() -> Observation:
 def volumes_found() -> Observation:
     world = World().running()
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     return world.observe()
 
@@ -103,7 +103,7 @@ def status_outdated() -> Observation:
     world.accept()
     world.settle()
     world.kill(*world.living())
-    world.history.put_back_this(before)
+    world.history.restore_status(before)
     world.settle()
     return world.observe()
 
@@ -124,7 +124,7 @@ def rollout_stopped() -> Observation:
 
 
 def start_failed() -> Observation:
-    failed = record("a", command=Command.START, ended=end())
+    failed = record("a", command=Command.START, ended=terminated())
     unborn = status(failed, service=service(opened_at=None, public_key=None))
     return observation(unborn, pods={"a": pod("a", ccf=ended_container())})
 
@@ -184,26 +184,26 @@ def may_have_opened() -> Observation:
 
 
 def two_services() -> Observation:
-    return seen_both(decide(seen_both(both())).status, after=11)
+    return two_services_observation(decide(two_services_observation(two_services_status())).status, after=11)
 
 
 def doubted() -> Observation:
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
-    return seen_both(both(accepted=False), old=False, new=offered)
+    return two_services_observation(two_services_status(accepted=False), old=False, new=offered)
 
 
 def doubted_while_a_volume_is_fenced() -> Observation:
     """One node has terminated, one was wrongly declared lost and is back, and one was rejected by its kubelet."""
     over = pod("b", ccf=ContainerView(), stage=ContainerView(), phase="Failed", reason="NodeAffinity")
     known = status(
-        record("a", ended=end()),
+        record("a", ended=terminated()),
         record("b"),
         record("c"),
         configuration=configuration("a", "b", "c"),
         attempt=attempt(candidate("b", node=None, stage="Fencing"), phase="Fencing"),
     )
-    said = {"c": answers("c", configs=[config("a", "b", "c")])}
-    return observation(known, pods={"b": over, "c": pod("c")}, answers=said)
+    responses = {"c": answers("c", configs=[config("a", "b", "c")])}
+    return observation(known, pods={"b": over, "c": pod("c")}, answers=responses)
 
 
 def fell_back_to_virtual() -> Observation:
@@ -260,19 +260,19 @@ def test_scenarios_cover_every_reason_that_needs_an_administrator() -> None:
 def test_next_step_contains_valid_commands_and_decisions_that_apply(place: Callable[[], Observation]) -> None:
     reason, actions = SCENARIOS[place]
     observed = place()
-    told = decide(observed).status
-    assert told.reason == reason, (told.phase, told.reason, told.message)
-    assert "kubectl" in told.next_step or reason in WITHOUT_COMMAND
-    commands = [line for line in told.next_step.splitlines() if "kubectl " in line]
+    reported = decide(observed).status
+    assert reported.reason == reason, (reported.phase, reported.reason, reported.message)
+    assert "kubectl" in reported.next_step or reason in WITHOUT_COMMAND
+    commands = [line for line in reported.next_step.splitlines() if "kubectl " in line]
     assert all(line.startswith(("kubectl ", "echo ")) and not line.endswith(".") for line in commands), commands
-    decisions = list(decisions_in(told.next_step))
+    decisions = list(decisions_in(reported.next_step))
     assert {decided.action for decided in decisions} == actions
     for decided in decisions:
         made = DecisionView("word", "uid-word", observed.now, decided)
         answers = [e for e in decide(replace(observed, decisions=(made,))).effects if isinstance(e, AnswerDecision)]
         assert [answer.state.value for answer in answers] == ["Applied"], (decided.action, answers)
-    for pods in re.findall(r"delete pod ((?:[a-z0-9-]+ ?)+)", told.next_step):
+    for pods in re.findall(r"delete pod ((?:[a-z0-9-]+ ?)+)", reported.next_step):
         assert set(pods.split()) <= set(observed.pods)
-    for patch in re.findall(r"--type merge (-p '.*?')", told.next_step):
+    for patch in re.findall(r"--type merge (-p '.*?')", reported.next_step):
         changed = json.loads(shlex.split(patch)[1])["spec"]
         CCFNetworkSpec.model_validate({**observed.spec.model_dump(by_alias=True), **changed})

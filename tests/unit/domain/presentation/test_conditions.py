@@ -84,11 +84,11 @@ def test_ledger_and_disk_conditions_are_unknown_without_scrubbing(storage: dict[
 
 def test_deleting_a_damaged_node_is_advised_only_if_an_intact_copy_and_a_quorum_remain() -> None:
     damaged = {"damage": "ledger_1-9.committed: …"}
-    told = ledgers(a=damaged, b={}, c=None)
-    assert told.status == "False"
-    assert "v-a" in told.message
-    assert damaged["damage"] in told.message
-    assert "kubectl -n default delete pod a" in told.message
+    reported = ledgers(a=damaged, b={}, c=None)
+    assert reported.status == "False"
+    assert "v-a" in reported.message
+    assert damaged["damage"] in reported.message
+    assert "kubectl -n default delete pod a" in reported.message
     assert "delete pod" not in ledgers(a=damaged, b=None, c=None).message
     assert "delete pod" not in ledgers(configuration("a", "b", "c", "d", "e"), a=damaged, b={}, c={}).message
     assert "delete pod" not in ledgers(a=damaged, b=damaged, c=damaged).message

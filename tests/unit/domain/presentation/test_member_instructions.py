@@ -37,23 +37,25 @@ def opening(*voted: str, missing: tuple[str, ...] = ()) -> ProposalStatus:
 def test_instructions_are_generic_if_the_governance_state_is_unknown(wording) -> None:
     assert proposals_so_far(None) == ""
     assert shares_so_far(None) == ""
-    said = optional(*how_to_open(COMMANDS, None, "IDENTITY")).next_step
-    assert "kubectl ccf ack bank -n prod" in said
-    assert "kubectl ccf open bank -n prod" in said
-    assert "transition_service_to_open" in said
-    assert "IDENTITY" in said
-    assert said == wording
+    reported = optional(*how_to_open(COMMANDS, None, "IDENTITY")).next_step
+    assert "kubectl ccf ack bank -n prod" in reported
+    assert "kubectl ccf open bank -n prod" in reported
+    assert "transition_service_to_open" in reported
+    assert "IDENTITY" in reported
+    assert reported == wording
 
 
 def test_inactive_members_are_instructed_to_acknowledge_first(wording) -> None:
     progress = proposals_so_far(governance_with(late=("carol",)))
     assert "carol" in progress
     assert progress == wording
-    said = optional(*how_to_open(COMMANDS, governance_with(late=("carol",)), "IDENTITY")).next_step
+    reported = optional(*how_to_open(COMMANDS, governance_with(late=("carol",)), "IDENTITY")).next_step
     assert (
-        said.index("carol") < said.index("kubectl ccf ack bank -n prod") < said.index("kubectl ccf open bank -n prod")
+        reported.index("carol")
+        < reported.index("kubectl ccf ack bank -n prod")
+        < reported.index("kubectl ccf open bank -n prod")
     )
-    assert said == wording
+    assert reported == wording
 
 
 def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:
@@ -61,10 +63,10 @@ def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:
     progress = proposals_so_far(governance)
     assert all(data in progress for data in ("3f2a91bc", "alice", "bob", "carol"))
     assert progress == wording
-    said = optional(*how_to_open(COMMANDS, governance, "IDENTITY")).next_step
-    assert all(data in said for data in ("bob", "carol", ID, "kubectl ccf vote bank 3f2a91bc yes -n prod"))
-    assert "alice" not in said
-    assert said == wording
+    reported = optional(*how_to_open(COMMANDS, governance, "IDENTITY")).next_step
+    assert all(data in reported for data in ("bob", "carol", ID, "kubectl ccf vote bank 3f2a91bc yes -n prod"))
+    assert "alice" not in reported
+    assert reported == wording
 
 
 def test_message_for_a_proposal_without_ballots_matches_the_golden_file(wording) -> None:
@@ -81,10 +83,10 @@ def test_unrelated_proposal_does_not_change_the_opening_instructions(wording) ->
 
 
 def test_proposer_is_instructed_to_withdraw_a_proposal_still_open_after_all_ballots(wording) -> None:
-    said = optional(*how_to_open(COMMANDS, governance_with(opening("alice", "bob", "carol")), "IDENTITY")).next_step
-    assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in said
-    assert "alice" in said
-    assert said == wording
+    reported = optional(*how_to_open(COMMANDS, governance_with(opening("alice", "bob", "carol")), "IDENTITY")).next_step
+    assert "kubectl ccf withdraw bank 3f2a91bc -n prod" in reported
+    assert "alice" in reported
+    assert reported == wording
 
 
 def test_share_instruction_names_only_members_who_have_not_reported_a_share(wording) -> None:
@@ -93,6 +95,6 @@ def test_share_instruction_names_only_members_who_have_not_reported_a_share(word
     assert "bob" in shares_so_far(one)
     assert shares_so_far(one) == wording
     assert how_to_submit_shares(COMMANDS, None).command == "kubectl ccf submit-share bank -n prod"
-    said = str(how_to_submit_shares(COMMANDS, governance_with(shares=one)))
-    assert [name for name in ("alice", "bob", "carol") if name in said] == ["alice", "carol"]
-    assert "kubectl ccf submit-share bank -n prod" in said
+    reported = str(how_to_submit_shares(COMMANDS, governance_with(shares=one)))
+    assert [name for name in ("alice", "bob", "carol") if name in reported] == ["alice", "carol"]
+    assert "kubectl ccf submit-share bank -n prod" in reported

@@ -37,11 +37,11 @@ def test_advice_mentions_the_cluster_domain_only_if_a_name_does_not_resolve(
 ) -> None:
     names = NamesView({HOST: resolution} if resolution is not None else {}, search)
     steps = check_node_names(context(status(record("a"), unregistered()), names=names).observation, [unregistered()])
-    said = optional(*steps).next_step
-    assert ("clusterDomain" in said) is in_doubt
-    assert ("corp.example" in said) is (search == "corp.example")
-    assert "kubectl get networkpolicy -n default" in said
-    assert said == wording
+    reported = optional(*steps).next_step
+    assert ("clusterDomain" in reported) is in_doubt
+    assert ("corp.example" in reported) is (search == "corp.example")
+    assert "kubectl get networkpolicy -n default" in reported
+    assert reported == wording
 
 
 def test_a_wrong_cluster_domain_is_in_the_message_and_the_next_step(wording) -> None:
@@ -49,10 +49,10 @@ def test_a_wrong_cluster_domain_is_in_the_message_and_the_next_step(wording) -> 
     a = record("a", joined_at=at(0), command=Command.START)
     of = status(a, unregistered(), configuration=configuration("a"), service=unopened)
     names = NamesView({HOST: Resolution.UNKNOWN}, "corp.example")
-    said = {**quorum("a", rows={"a": "Trusted"}, status="Opening"), "j": pending("j")}
-    told = decide(observation(of, after=60, answers=said, names=names)).status
-    assert told.reason == "Joining"
-    assert f"{HOST}:8080" in told.message
-    assert told.message == wording
-    assert "clusterDomain" in told.next_step
-    assert "corp.example" in told.next_step
+    responses = {**quorum("a", rows={"a": "Trusted"}, status="Opening"), "j": pending("j")}
+    reported = decide(observation(of, after=60, answers=responses, names=names)).status
+    assert reported.reason == "Joining"
+    assert f"{HOST}:8080" in reported.message
+    assert reported.message == wording
+    assert "clusterDomain" in reported.next_step
+    assert "corp.example" in reported.next_step

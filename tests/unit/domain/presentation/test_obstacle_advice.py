@@ -55,7 +55,7 @@ def test_advice_names_the_object_that_causes_the_obstacle(
 def test_each_obstacle_kind_has_one_advice_that_renders_with_any_message() -> None:
     assert max(Counter((one.source, one.reason) for one in ADVICE).values()) == 1
     for one in ADVICE:
-        said = advice_for(one.source, one.reason, "{braces} and nothing known")
-        assert said
-        assert "{" not in said
-        assert not said.startswith("members")
+        reported = advice_for(one.source, one.reason, "{braces} and nothing known")
+        assert reported
+        assert "{" not in reported
+        assert not reported.startswith("members")

@@ -61,10 +61,10 @@ def test_long_message_is_truncated() -> None:
 
 @pytest.mark.parametrize("message", ["it starts", ""], ids=["appended", "alone"])
 def test_obstacles_are_appended_to_the_message(message: str, wording) -> None:
-    told = obstacles.add_obstacles(message, [obstacle()])
-    assert told.startswith(message)
-    assert obstacles.describe_obstacles([obstacle()]) in told
-    assert told == wording
+    reported = obstacles.add_obstacles(message, [obstacle()])
+    assert reported.startswith(message)
+    assert obstacles.describe_obstacles([obstacle()]) in reported
+    assert reported == wording
 
 
 def test_a_message_is_unchanged_without_a_new_obstacle() -> None:

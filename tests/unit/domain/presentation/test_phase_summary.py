@@ -31,7 +31,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     inputs,
     machine,
     node_id,
@@ -42,6 +41,7 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    terminated,
     view,
 )
 from unit.domain.presentation.summaries import Summary, summarize
@@ -120,7 +120,7 @@ def test_scan_advice_is_omitted_if_the_scanned_volume_has_an_obstacle() -> None:
     [
         (),
         (FIRST.model_copy(update={"pod_uid": None}),),
-        (FIRST.model_copy(update={"ended": end()}),),
+        (FIRST.model_copy(update={"ended": terminated()}),),
     ],
     ids=["nothing planned", "planned, and cannot be made", "the last try has ended"],
 )
@@ -132,7 +132,9 @@ def test_missing_inputs_are_reported_until_the_first_node_runs(nodes: Any) -> No
 
 
 def test_failed_first_node_is_reported_with_its_error_and_next_steps(wording) -> None:
-    gone = FIRST.model_copy(update={"ended": end().model_copy(update={"message": "bad threshold", "exit_code": 105})})
+    gone = FIRST.model_copy(
+        update={"ended": terminated().model_copy(update={"message": "bad threshold", "exit_code": 105})}
+    )
     summary = summary_of(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert "105" in summary.message
@@ -143,7 +145,7 @@ def test_failed_first_node_is_reported_with_its_error_and_next_steps(wording) ->
 
 
 def test_first_node_that_never_started_is_reported_as_being_retried() -> None:
-    rejected = end(TerminationEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
+    rejected = terminated(TerminationEvidence.NEVER_STARTED).model_copy(update={"reason": "NodeAffinity"})
     summary = summary_of(status(FIRST.model_copy(update={"ended": rejected}), service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.CREATING, "StartFailed")
     assert health_of(summary.phase, summary.reason) is Health.WORKS
@@ -151,7 +153,7 @@ def test_first_node_that_never_started_is_reported_as_being_retried() -> None:
 
 
 def test_first_node_that_may_have_run_unobserved_blocks_the_network() -> None:
-    evicted = end(TerminationEvidence.NEVER_STARTED).model_copy(
+    evicted = terminated(TerminationEvidence.NEVER_STARTED).model_copy(
         update={"reason": "Evicted", "message": "low on memory", "exit_code": None, "unseen": True}
     )
     summary = summary_of(status(FIRST.model_copy(update={"ended": evicted}), service=ServiceStatus()))
@@ -162,7 +164,7 @@ def test_first_node_that_may_have_run_unobserved_blocks_the_network() -> None:
 
 
 def test_killed_first_node_blocks_with_advice_to_delete_the_network(wording) -> None:
-    gone = FIRST.model_copy(update={"ended": end()})
+    gone = FIRST.model_copy(update={"ended": terminated()})
     summary = summary_of(status(gone, service=ServiceStatus()))
     assert (summary.phase, summary.reason) == (Phase.BLOCKED, "StartFailed")
     assert summary.next_step == wording
@@ -287,14 +289,14 @@ def test_suspected_loss_on_an_unready_host_advises_the_out_of_service_taint(word
 
 def test_node_that_needs_a_terminated_joiner_for_quorum_gets_advice_to_delete_its_pod() -> None:
     # CCF facts §0.9. The node's own report does not prove the loss, but it shows which action would.
-    of = status(record("a"), record("j", ended=end()), quorum=verdict(Verdict.SUSPECTED))
-    said = {"a": answers("a", configs=[config("a"), config("a", "j", seqno=30)])}
-    assert "kubectl -n default delete pod a" in summary_of(of, answers=said).next_step
+    of = status(record("a"), record("j", ended=terminated()), quorum=verdict(Verdict.SUSPECTED))
+    responses = {"a": answers("a", configs=[config("a"), config("a", "j", seqno=30)])}
+    assert "kubectl -n default delete pod a" in summary_of(of, answers=responses).next_step
 
 
 def test_summary_distinguishes_terminated_unresponsive_and_healthy_nodes(wording) -> None:
     abc = configuration("a", "b", "c")
-    nodes = [record("a"), record("b"), record("c", ended=end())]
+    nodes = [record("a"), record("b"), record("c", ended=terminated())]
     dead = summary_of(
         status(*nodes, configuration=abc, quorum=verdict(Verdict.DEGRADED)), governance=MembershipChanges(ended=("x",))
     )
@@ -322,7 +324,7 @@ def test_trust_and_removal_are_requested_in_one_proposal(wording) -> None:
 
 def with_operator_member(**fields: Any) -> Summary:
     """Return the summary for a network with a terminated node, a pending joiner and an operator member."""
-    of = status(FIRST, record("b"), record("c", ended=end()), configuration=configuration("a", "b", "c"))
+    of = status(FIRST, record("b"), record("c", ended=terminated()), configuration=configuration("a", "b", "c"))
     of.operator_member = OperatorMemberStatus(member_id="0e", **fields)
     of.quorum = QuorumStatus(verdict=Verdict.DEGRADED)
     asked = MembershipChanges(trust=(record("j"),), ended=(node_id("c"),))
@@ -377,11 +379,11 @@ def test_approval_advice_differs_when_data_may_be_lost(wording) -> None:
 
 def test_joining_phase_reports_pending_joiners_and_remaining_losers(wording) -> None:
     of = chosen(AttemptPhase.JOINING)
-    said = quorum("r-a", key=NEW, status="Recovering")
+    responses = quorum("r-a", key=NEW, status="Recovering")
     j = record("j", attempt=1, planned_at=at(0))
-    assert summary_of(status(WINNER, j, attempt=of), answers=said).message == wording
+    assert summary_of(status(WINNER, j, attempt=of), answers=responses).message == wording
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
-    summary = summary_of(status(WINNER, left, attempt=of), answers=said)
+    summary = summary_of(status(WINNER, left, attempt=of), answers=responses)
     assert summary.reason == "LosersRemain"
     assert "r-b" in summary.message
     assert "out-of-service" in summary.next_step
@@ -436,9 +438,9 @@ def test_ballots_shares_and_next_steps_are_reported_after_a_recovery(wording) ->
 
 
 def test_message_reports_decryption_progress(wording) -> None:
-    [said] = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="ReadingPrivateLedger").values()
-    assert said.state is not None
-    far = replace(said, state=replace(said.state, last_recovered_seqno=800, recovery_target_seqno=3948))
+    [reported] = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="ReadingPrivateLedger").values()
+    assert reported.state is not None
+    far = replace(reported, state=replace(reported.state, last_recovered_seqno=800, recovery_target_seqno=3948))
     of = status(WINNER, attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     message = summary_of(of, answers={"r-a": far}).message
     assert "800" in message
@@ -449,15 +451,15 @@ def test_message_reports_decryption_progress(wording) -> None:
 def test_nodes_that_are_missing_from_a_recovered_service_are_named(wording) -> None:
     of = status(WINNER, record("late", attempt=1), attempt=chosen(AttemptPhase.AWAITING_MEMBERS))
     shares = quorum("r-a", key=NEW, status="WaitingForRecoveryShares", state="PartOfPublicNetwork")
-    said = summary_of(of, answers=shares).message
-    assert said == wording
+    reported = summary_of(of, answers=shares).message
+    assert reported == wording
 
 
 def test_started_recovery_names_nodes_that_may_have_run_unobserved(wording) -> None:
-    unseen = end(TerminationEvidence.NEVER_STARTED)
+    unseen = terminated(TerminationEvidence.NEVER_STARTED)
     unseen.unseen = True
-    known = record("b", ended=unseen), record("c", ended=end(TerminationEvidence.NEVER_STARTED))
+    known = record("b", ended=unseen), record("c", ended=terminated(TerminationEvidence.NEVER_STARTED))
     begun = Start(token="start-1", attempt=1, decision="drill", at=at(0), ending_since=at(0))
-    summary = summary_of(status(record("a", ended=end()), *known, start=begun), after=10**4)
+    summary = summary_of(status(record("a", ended=terminated()), *known, start=begun), after=10**4)
     assert summary.message == wording
     assert "out-of-service" in summary.next_step

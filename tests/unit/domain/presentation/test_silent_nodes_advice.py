@@ -36,7 +36,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     ended_container,
     machine,
     observation,
@@ -45,6 +44,7 @@ from unit.domain.given import (
     record,
     service,
     status,
+    terminated,
     view,
 )
 from unit.domain.presentation.summaries import Summary, summarize
@@ -129,11 +129,11 @@ def test_evidence_of_life_counts_running_pods_and_ready_endpoints(
 ) -> None:
     observed_pods = {n: pod(n, labels=TRAFFIC_LABEL if n in behind else {}, ready=n in ready) for n in NAMES}
     ctx = context(unresponsive_service(), pods=observed_pods)
-    said = evidence_of_life(ctx, ctx.status.nodes)
-    assert sorted(map(int, re.findall(r"\b\d+\b", said))) == sorted(counts)
-    assert "m1" in said
-    assert ("bank" in said) == bool(behind)
-    assert said == wording
+    reported = evidence_of_life(ctx, ctx.status.nodes)
+    assert sorted(map(int, re.findall(r"\b\d+\b", reported))) == sorted(counts)
+    assert "m1" in reported
+    assert ("bank" in reported) == bool(behind)
+    assert reported == wording
 
 
 # Combinations of pod, host and operator state
@@ -179,8 +179,8 @@ def test_network_checks_precede_the_taint_if_only_some_hosts_are_down(wording) -
 
 
 def test_responsive_nodes_without_a_primary_get_advice_to_check_the_peer_port(wording) -> None:
-    said = {n: answers(n, configs=[config(*NAMES)]) for n in NAMES}
-    summary = summary_of(unresponsive_service(), answers=said)
+    responses = {n: answers(n, configs=[config(*NAMES)]) for n in NAMES}
+    summary = summary_of(unresponsive_service(), answers=responses)
     assert network_comes_first(summary.next_step)
     assert "8081" in summary.next_step
     assert "kubectl taint" not in summary.next_step
@@ -191,12 +191,12 @@ def test_advice_does_not_stop_an_unresponsive_minority_that_still_runs() -> None
     degraded = QuorumStatus(verdict=Verdict.DEGRADED, message="a leads, without c")
     of = unresponsive_service(quorum=degraded)
     of.nodes[0].silence = of.nodes[1].silence = None
-    said = quorum("a", "b", members=NAMES)
-    summary = summary_of(of, answers=said)
+    responses = quorum("a", "b", members=NAMES)
+    summary = summary_of(of, answers=responses)
     assert summary.reason == "NodesSilent"
     assert network_comes_first(summary.next_step)
     assert first_destructive_index(summary.next_step) == len(summary.next_step)
-    dark = summary_of(of, answers=said, pods={**pods(), "c": pod("c", machine="m2")}, machines={**READY})
+    dark = summary_of(of, answers=responses, pods={**pods(), "c": pod("c", machine="m2")}, machines={**READY})
     assert "kubectl taint" in dark.next_step
 
 
@@ -320,8 +320,8 @@ def test_network_checks_precede_stopping_an_unresponsive_recovered_network() -> 
     assert summary.reason == "NoPrimary"
     assert network_comes_first(summary.next_step)
     assert "delete pod" in summary.next_step
-    heard = {"r-a": answers("r-a", key=NEW, configs=[config("r-a")])}
-    answering = summary_of(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=heard).next_step
+    responses = {"r-a": answers("r-a", key=NEW, configs=[config("r-a")])}
+    answering = summary_of(status(winner, attempt=running), pods={"r-a": pod("r-a")}, answers=responses).next_step
     assert not network_comes_first(answering)
     assert "delete pod r-a" in answering
     cut_off = OperatorView(pods=6, networks=2, unreached_since=at(0))
@@ -334,9 +334,9 @@ def test_advice_for_a_stuck_loser_inspects_the_pod_before_tainting_a_ready_host(
     winner = record("r-a", volume="v-a", command=Command.RECOVER, attempt=1)
     left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
     running = attempt(phase=AttemptPhase.JOINING, winner=chosen_node("r-a"), network=configuration("r-a"))
-    said = quorum("r-a", key=NEW, status="Recovering")
+    responses = quorum("r-a", key=NEW, status="Recovering")
     both = {name: pod(name) for name in ("r-a", "r-b")}
-    summary = summary_of(status(winner, left, attempt=running), answers=said, pods=both)
+    summary = summary_of(status(winner, left, attempt=running), answers=responses, pods=both)
     assert summary.reason == "LosersRemain"
     assert summary.next_step.index("kubectl -n default describe pod r-b") < summary.next_step.index("kubectl taint")
     assert summary.next_step == wording
@@ -360,21 +360,21 @@ def test_start_decision_is_applied_with_a_warning_that_nodes_still_run(wording) 
 
 def test_network_checks_are_complete_commands_on_their_own_lines() -> None:
     ctx: Draft = context(unresponsive_service(), operator=OperatorView("op-1", "ops", "m9"))
-    said = optional(*check_operator_network(ctx, ctx.status.nodes)).next_step
+    reported = optional(*check_operator_network(ctx, ctx.status.nodes)).next_step
     for command in (
         "kubectl get networkpolicy -n default",
         "kubectl -n default get endpointslices -l kubernetes.io/service-name=bank-nodes -o wide",
         """kubectl -n ops exec op-1 -- python3 -c "import socket; socket.create_connection(('10.0.0.1', 8443), 3)\"""",
     ):
-        assert command in said.splitlines()
-    assert OLD not in said
+        assert command in reported.splitlines()
+    assert OLD not in reported
 
 
 def test_unreachable_candidate_records_the_connection_error(wording) -> None:
     made = {"volume": "v-a", "generation": 1, "command": Command.RECOVER, "attempt": 1}
     node = record("r-a", silence=silence(), node_id=None, **made)
     waits = candidate("a", started_at=at(0), progress_at=at(0))
-    dead = [record(name, ended=end()) for name in NAMES]
+    dead = [record(name, ended=terminated()) for name in NAMES]
     of = status(*dead, node, attempt=attempt(waits, phase=AttemptPhase.RECOVERING), configuration=configuration(*NAMES))
     observed = observation(of, after=4000, pods={"r-a": pod("r-a")}, answers={"r-a": TIMED_OUT})
     found = decide(observed).status.attempt

@@ -21,12 +21,12 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     pending,
     pod,
     record,
     service,
     status,
+    terminated,
     view,
 )
 
@@ -39,10 +39,10 @@ def blocked(name, **fields):
 
 def observe(*, ended="cde", running="abjk", after=60, known=None, versions=None, **said):
     living = (record(name, ccf_version=(versions or {}).get(name)) for name in running)
-    nodes = [*(record(name, ended=end()) for name in ended), *living]
+    nodes = [*(record(name, ended=terminated()) for name in ended), *living]
     of = status(*nodes, configuration=known or configuration(*"abcde"), service=service(recovery_count=1))
-    heard = {name: said.get(name, blocked(name)) for name in running}
-    return context(of, after=after, answers={n: a for n, a in heard.items() if a is not None})
+    observed = {name: said.get(name, blocked(name)) for name in running}
+    return context(of, after=after, answers={n: a for n, a in observed.items() if a is not None})
 
 
 def judge(**given):
@@ -105,9 +105,9 @@ def test_a_primary_keeps_the_acknowledgements_of_terminated_nodes() -> None:
 
 
 def test_a_survivor_with_an_unknown_leadership_state_may_be_the_primary() -> None:
-    said = blocked("a", primary="a", acks={"c": 30, "d": 20, "e": 20})
+    reported = blocked("a", primary="a", acks={"c": 30, "d": 20, "e": 20})
     for leadership, expected in (("Candidate", Deadlock.CONFIRMED), ("Hibernating", Deadlock.NOT_SHOWN)):
-        assert judge(a=replace(said, consensus=replace(said.consensus, leadership=leadership))) is expected
+        assert judge(a=replace(reported, consensus=replace(reported.consensus, leadership=leadership))) is expected
 
 
 def test_answers_count_only_if_they_are_newer_than_every_termination() -> None:
@@ -157,7 +157,11 @@ def test_a_candidate_may_still_win_and_discard_an_unsigned_configuration() -> No
 
 @pytest.mark.parametrize(("seconds", "expected"), [(10, Deadlock.EXPECTED), (70, Deadlock.NOT_SHOWN)])
 def test_a_fenced_node_that_no_longer_answers_is_expected_to_terminate(seconds, expected) -> None:
-    nodes = [*(record(name, ended=end()) for name in "cde"), *map(record, "bjk"), record("a", stop=StopReason.FENCED)]
+    nodes = [
+        *(record(name, ended=terminated()) for name in "cde"),
+        *map(record, "bjk"),
+        record("a", stop=StopReason.FENCED),
+    ]
     running = attempt(timeline=Timeline(proven_at=at(20)))
     of = status(*nodes, configuration=configuration(*"abcde"), attempt=running)
     pods = {name: pod(name, deleting=name == "a") for name in "abjk"}

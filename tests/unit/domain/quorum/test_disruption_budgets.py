@@ -15,7 +15,6 @@ from unit.domain.given import (
     chosen_node,
     configuration,
     context,
-    end,
     node_id,
     pod,
     quorum_without,
@@ -23,6 +22,7 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    terminated,
 )
 
 
@@ -95,7 +95,7 @@ def test_a_winner_that_is_not_part_of_the_configuration_is_not_counted() -> None
 def test_a_winner_that_has_terminated_is_not_counted() -> None:
     recovering = attempt(candidate("a"), winner=chosen_node("r-a"), network=configuration("r-a", "j1", "j2"))
 
-    assert min_available(status(record("r-a", attempt=1, ended=end()), attempt=recovering), 0) == 2
+    assert min_available(status(record("r-a", attempt=1, ended=terminated()), attempt=recovering), 0) == 2
 
 
 @pytest.mark.parametrize(("role", "kept"), [("winner", True), ("candidate", True), ("node", False)])

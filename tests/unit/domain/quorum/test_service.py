@@ -21,7 +21,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     node_id,
     pending,
     pod,
@@ -29,6 +28,7 @@ from unit.domain.given import (
     record,
     service,
     status,
+    terminated,
     view,
     volume,
 )
@@ -43,34 +43,34 @@ def test_the_primary_is_the_one_a_majority_agrees_on() -> None:
 
 def test_a_primary_needs_a_majority_of_every_active_configuration() -> None:
     growing = (config("a", "b"), config("a", "b", "c", "d", seqno=20))
-    said = {name: answers(name, configs=growing, primary="a") for name in "ab"}
-    assert view(context(status(*ABC), answers=said)).primary is None
-    said["c"] = answers("c", configs=growing, primary="a")
-    assert view(context(status(*ABC), answers=said)).primary == "a"
+    responses = {name: answers(name, configs=growing, primary="a") for name in "ab"}
+    assert view(context(status(*ABC), answers=responses)).primary is None
+    responses["c"] = answers("c", configs=growing, primary="a")
+    assert view(context(status(*ABC), answers=responses)).primary == "a"
 
 
 def test_answers_from_another_service_are_ignored() -> None:
-    said = quorum("a", "b", "c", key=NEW)
-    assert not view(context(status(*ABC), answers=said)).answers
+    responses = quorum("a", "b", "c", key=NEW)
+    assert not view(context(status(*ABC), answers=responses)).answers
 
 
 def test_answers_from_a_terminated_node_are_ignored() -> None:
-    gone = record("a", ended=end())
+    gone = record("a", ended=terminated())
     assert view(context(status(gone, *ABC[1:]), answers=quorum("a", "b", "c"))).primary is None
 
 
 def test_service_view_is_cached_until_the_live_nodes_change() -> None:
     ctx = context(status(*ABC), answers=quorum("a", "b", "c"))
     assert view(ctx) is view(ctx)
-    ctx.status.nodes[1].ended = end()
+    ctx.status.nodes[1].ended = terminated()
     assert view(ctx).answers.keys() == {"a", "c"}
 
 
 def test_service_is_open_only_if_the_application_is_ready_on_a_quorum() -> None:
-    said = quorum("a", "b", "c")
-    assert view(context(status(*ABC), answers=said)).is_open()
-    said["b"], said["c"] = replace(said["b"], ready_app=False), replace(said["c"], ready_app=False)
-    assert not view(context(status(*ABC), answers=said)).is_open()
+    responses = quorum("a", "b", "c")
+    assert view(context(status(*ABC), answers=responses)).is_open()
+    responses["b"], responses["c"] = replace(responses["b"], ready_app=False), replace(responses["c"], ready_app=False)
+    assert not view(context(status(*ABC), answers=responses)).is_open()
 
 
 def test_opening_is_not_recorded_while_the_application_is_not_ready() -> None:
@@ -86,10 +86,10 @@ def test_opening_time_is_recorded_when_the_service_is_first_seen_open() -> None:
 
 
 def test_the_committed_configuration_is_the_first_active_one() -> None:
-    said = quorum("a", "b", "c")
+    responses = quorum("a", "b", "c")
     moving = (config("a", "b", "c"), config("a", "b", "c", "d", seqno=20))
-    said = {name: answers(name, configs=moving, primary="a") for name in said}
-    ctx = context(status(*ABC), answers=said)
+    responses = {name: answers(name, configs=moving, primary="a") for name in responses}
+    ctx = context(status(*ABC), answers=responses)
     kept = updated_configuration(None, view(ctx), ctx.now)
     assert kept is not None
     assert kept.nodes == configuration("a", "b", "c").nodes
@@ -98,11 +98,11 @@ def test_the_committed_configuration_is_the_first_active_one() -> None:
 
 def test_pending_configurations_accumulate_while_there_is_no_primary() -> None:
     known = configuration("a", "b", "c", pending=["abcd"])
-    said = {
+    responses = {
         "a": answers("a", configs=[config("a", "b", "c"), config("a", "e", seqno=30)]),
         "b": answers("b", configs=[config("a", "b", "c"), config("b", "f", seqno=30)]),
     }
-    ctx = context(status(*ABC), answers=said)
+    ctx = context(status(*ABC), answers=responses)
     kept = updated_configuration(known, view(ctx), ctx.now)
     assert kept is not None
     assert kept.nodes == known.nodes
@@ -123,8 +123,8 @@ def test_unchanged_configuration_keeps_its_timestamp() -> None:
 
 
 def mark_after(known: HighWaterMark | None, *, after: float = 60, primary: bool = True, **fields: Any) -> str | None:
-    said = quorum("a", "b", "c", **fields) if primary else {"a": answers("a", configs=[config(*"abc")], **fields)}
-    ctx = context(status(*ABC, high_water_mark=known), answers=said, after=after)
+    responses = quorum("a", "b", "c", **fields) if primary else {"a": answers("a", configs=[config(*"abc")], **fields)}
+    ctx = context(status(*ABC, high_water_mark=known), answers=responses, after=after)
     mark = updated_high_water_mark(ctx, view(ctx))
     return str(mark.tx_id) if mark is not None else None
 
@@ -153,8 +153,8 @@ def test_high_water_mark_is_updated_immediately_without_a_primary() -> None:
 
 
 def test_previously_observed_commit_of_the_same_service_raises_the_high_water_mark() -> None:
-    heard = high_water_mark("2.30")
-    ctx = context(status(*ABC, high_water_mark=high_water_mark("2.20")), committed=heard, after=60)
+    observed = high_water_mark("2.30")
+    ctx = context(status(*ABC, high_water_mark=high_water_mark("2.20")), committed=observed, after=60)
     mark = updated_high_water_mark(ctx, view(ctx))
     assert mark is not None
     assert str(mark.tx_id) == "2.30"
@@ -216,12 +216,12 @@ def possibly_trusted_joiners(said: dict[str, NodeAnswers], **fields: Any) -> fro
     """Return the joiners that may have been trusted since the configuration was a, b and c. Node a has terminated."""
     joiners = [
         record("d"),
-        record("e", ended=end()),
+        record("e", ended=terminated()),
         record("f", pod_uid=None, node_id=None),
         record("g", node_id=None),
         record("h", node_id=None),
     ]
-    of = status(record("a", ended=end()), *ABC[1:], *joiners, configuration=configuration("a", "b", "c"))
+    of = status(record("a", ended=terminated()), *ABC[1:], *joiners, configuration=configuration("a", "b", "c"))
     pods = {r.name: pod(r.name, machine=None if r.name == "h" else "m1") for r in of.nodes if r.ended is None}
     ctx = context(of, answers=said, pods=pods)
     return possibly_trusted(ctx, view(ctx), set(map(node_id, "abc")), joiners)

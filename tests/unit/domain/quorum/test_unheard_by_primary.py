@@ -22,12 +22,12 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     node_id,
     quorum,
     record,
     service,
     status,
+    terminated,
     view,
 )
 from unit.domain.presentation.summaries import Summary, summarize
@@ -37,11 +37,11 @@ NODES = tuple(record(n, joined_at=at(0), command=Command.START if n == "a" else 
 
 def with_ack_age(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
     """Return answers in which the primary `a` last received an acknowledgement from `c` `after_ms` ago."""
-    said = {**quorum("a", "b", members="abc"), "c": answers("c", configs=[config(*"abc")]), **others}
-    leader = said["a"]
+    responses = {**quorum("a", "b", members="abc"), "c": answers("c", configs=[config(*"abc")]), **others}
+    leader = responses["a"]
     assert leader.consensus is not None
     acks = {**leader.consensus.acks, node_id("c"): Ack(20, after_ms)}
-    return {**said, "a": replace(leader, consensus=replace(leader.consensus, acks=acks))}
+    return {**responses, "a": replace(leader, consensus=replace(leader.consensus, acks=acks))}
 
 
 def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: Any) -> Draft:
@@ -54,7 +54,7 @@ def context_with(of: NetworkStatus, said: dict[str, NodeAnswers], **observed: An
         (status(*NODES), with_ack_age(45_000), ["c"]),
         (status(*NODES), with_ack_age(29_000), []),
         (status(*NODES), with_ack_age(45_000, c=NodeAnswers()), []),
-        (status(*NODES[:2], record("c", ended=end())), with_ack_age(45_000), []),
+        (status(*NODES[:2], record("c", ended=terminated())), with_ack_age(45_000), []),
         (status(*NODES), {"b": answers("b", configs=[config(*"abc")])}, []),
     ],
     ids=["it is", "not for long", "the operator does not hear it either", "it has ended", "no primary"],
@@ -67,12 +67,12 @@ def test_responding_node_without_recent_acknowledgements_is_listed_as_unheard(
 
 
 def test_node_outside_the_configuration_is_not_listed_as_unheard() -> None:
-    said = with_ack_age(45_000)
+    reported = with_ack_age(45_000)
     for name in "ab":
-        one = said[name]
+        one = reported[name]
         assert one.consensus is not None
-        said[name] = replace(one, consensus=replace(one.consensus, configs=(config("a", "b"),)))
-    ctx = context_with(status(*NODES), said)
+        reported[name] = replace(one, consensus=replace(one.consensus, configs=(config("a", "b"),)))
+    ctx = context_with(status(*NODES), reported)
     assert nodes_unheard_by_primary(ctx, view(ctx), ctx.status.nodes) == []
 
 
@@ -99,13 +99,13 @@ def test_replacement_is_suggested_for_a_connected_node_that_follows_no_primary(w
     of = status(*NODES, configuration=configuration(*"abc"))
     first = context_with(of, with_ack_age(0))
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
-    for after, told in ((20, ""), (60, "kubectl -n")):
+    for after, reported in ((20, ""), (60, "kubectl -n")):
         ctx = context_with(first.status, with_ack_age(0), after=after)
         service_view = view(ctx)
         ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
         summary = summarize(ctx, service_view, None, MembershipChanges())
-        assert told in (summary.next_step or "")
-        assert bool(summary.next_step) == bool(told)
+        assert reported in (summary.next_step or "")
+        assert bool(summary.next_step) == bool(reported)
     assert "kubectl -n default delete pod c" in summary.next_step.splitlines()
     assert summary.next_step == wording
 

@@ -9,11 +9,27 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import PublishEvent
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
-from unit.domain.given import answers, at, config, configuration, context, end, node_id, quorum, record, status, view
+from unit.domain.given import (
+    answers,
+    at,
+    config,
+    configuration,
+    context,
+    node_id,
+    quorum,
+    record,
+    status,
+    terminated,
+    view,
+)
 
 ABC = configuration("a", "b", "c")
 ALIVE = (record("a", command=Command.START), record("b"), record("c"))
-TWO_GONE = (record("a", ended=end()), record("b", ended=end(TerminationEvidence.OUT_OF_SERVICE)), record("c"))
+TWO_GONE = (
+    record("a", ended=terminated()),
+    record("b", ended=terminated(TerminationEvidence.OUT_OF_SERVICE)),
+    record("c"),
+)
 
 
 def reconcile(of: NetworkStatus, said: dict[str, NodeAnswers], after: float = 0) -> Draft:
@@ -34,7 +50,7 @@ def test_verdict_is_healthy_when_all_nodes_follow_the_primary() -> None:
 
 
 def test_terminated_node_degrades_the_verdict_immediately() -> None:
-    of = status(*ALIVE[:2], record("c", ended=end()), configuration=ABC)
+    of = status(*ALIVE[:2], record("c", ended=terminated()), configuration=ABC)
     assert verdict(of, quorum("a", "b", members="abc")) is Verdict.DEGRADED
 
 
@@ -88,7 +104,7 @@ def test_stale_primary_of_a_lost_configuration_does_not_veto_the_loss() -> None:
 
 
 def test_survivor_without_a_primary_does_not_prove_the_loss() -> None:
-    of = status(*ALIVE[:2], record("c", ended=end()), configuration=ABC)
+    of = status(*ALIVE[:2], record("c", ended=terminated()), configuration=ABC)
     assert verdict(of, {"a": answers("a", configs=[config(*"abc")])}, after=60) is not Verdict.LOST
 
 
@@ -102,9 +118,9 @@ def test_unchanged_verdict_keeps_its_timestamps_and_emits_no_new_event() -> None
 
 def test_responding_joiner_is_reported_as_not_joined(wording) -> None:
     of = status(*ALIVE, configuration=ABC)
-    said = quorum("a", "b", members="abc")
-    said["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
-    evidence = reconcile(of, said).status.quorum.evidence
+    responses = quorum("a", "b", members="abc")
+    responses["c"] = NodeAnswers(reached=True, node_id=node_id("c"))
+    evidence = reconcile(of, responses).status.quorum.evidence
     [joiner] = [e for e in evidence if e.node == "c"]
     assert joiner.state is Participation.NOT_JOINED
     assert joiner.observation == wording
@@ -124,26 +140,26 @@ UNRESPONSIVE = tuple(
 
 def test_unresponsive_nodes_are_reported_with_the_cause(wording) -> None:
     of = status(*UNRESPONSIVE, configuration=ABC, quorum=QuorumStatus(verdict=Verdict.HEALTHY, unseen_since=at(0)))
-    told = reconcile(of, {}, after=31).status.quorum
-    assert told.verdict is Verdict.SUSPECTED
-    assert [one.node for one in told.evidence] == ["a", "b", "c"]
-    for one in told.evidence:
+    reported = reconcile(of, {}, after=31).status.quorum
+    assert reported.verdict is Verdict.SUSPECTED
+    assert [one.node for one in reported.evidence] == ["a", "b", "c"]
+    for one in reported.evidence:
         assert "10.0.0.1:8443" in one.detail
         assert "connection refused" in one.detail
-        assert one.detail.removesuffix(".") in told.message
-    assert told.message == wording
+        assert one.detail.removesuffix(".") in reported.message
+    assert reported.message == wording
 
 
 def test_cause_found_later_does_not_reset_the_evidence_timestamp(wording) -> None:
-    said = quorum("a", "b", members="abc")
-    first = reconcile(status(*ALIVE, configuration=ABC), said)
+    responses = quorum("a", "b", members="abc")
+    first = reconcile(status(*ALIVE, configuration=ABC), responses)
     assert {one.at for one in first.status.quorum.evidence} == {at(0)}
     known = first.status.model_copy(update={"nodes": [*ALIVE[:2], UNRESPONSIVE[2]]})
-    told = reconcile(known, said, after=31).status.quorum
-    assert told.verdict is Verdict.DEGRADED
-    assert [one.node for one in told.evidence if one.detail] == ["c"]
-    assert told.message == wording
-    assert {one.at for one in told.evidence} == {at(0)}
+    reported = reconcile(known, responses, after=31).status.quorum
+    assert reported.verdict is Verdict.DEGRADED
+    assert [one.node for one in reported.evidence if one.detail] == ["c"]
+    assert reported.message == wording
+    assert {one.at for one in reported.evidence} == {at(0)}
 
 
 def test_loss_is_not_proven_without_a_known_configuration() -> None:
@@ -155,5 +171,5 @@ def test_forty_joiners_are_judged_without_enumerating_their_subsets() -> None:
     joiners = [record(f"j{n}") for n in range(40)]
     of = status(*TWO_GONE, *joiners, configuration=ABC)
     assert verdict(of, {}) is not Verdict.LOST
-    of = status(*TWO_GONE, *[record(f"j{n}", ended=end()) for n in range(40)], configuration=ABC)
+    of = status(*TWO_GONE, *[record(f"j{n}", ended=terminated()) for n in range(40)], configuration=ABC)
     assert verdict(of, {}) is Verdict.LOST

@@ -17,24 +17,24 @@ from unit.domain.given import (
     attempt,
     chosen_node,
     configuration,
-    end,
     observation,
     quorum,
     record,
     recovered,
     status,
+    terminated,
 )
 from unit.domain.world import World
 
 ACCEPTED = {"key": NEW, "status": "WaitingForRecoveryShares", "recovery_count": 1, "created": "4.21"}
 
 
-def both(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> NetworkStatus:
+def two_services_status(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> NetworkStatus:
     """Return a status with the winner r-a, whose members may have voted.
 
     The nodes a and b were presumed to have terminated, but are running.
     """
-    old = [record("a"), record("b"), record("c", ended=end(), released=True, stop="Fenced")]
+    old = [record("a"), record("b"), record("c", ended=terminated(), released=True, stop="Fenced")]
     new = record("r-a", volume="v-new", generation=1, command=Command.RECOVER, attempt=1)
     known = attempt(
         recovered("a", "2.20", volume="v-new", generation=1),
@@ -48,14 +48,14 @@ def both(*, mark: str = "2.20", accepted: bool = True, **fields: Any) -> Network
     return status(*old, new, configuration=configuration("a", "b", "c"), attempt=known, high_water_mark=mark_recorded)
 
 
-def seen_both(of: NetworkStatus, *, old: bool = True, new: Any = None, after: float = 10) -> Observation:
+def two_services_observation(of: NetworkStatus, *, old: bool = True, new: Any = None, after: float = 10) -> Observation:
     """Return an observation in which a is the primary of the old service, and r-a of the recovered one."""
-    heard = quorum("a", "b", members="abc", commit="2.24") if old else {}
-    heard |= quorum("r-a", **(ACCEPTED if new is None else new))
-    return observation(of, answers=heard, after=after)
+    responses = quorum("a", "b", members="abc", commit="2.24") if old else {}
+    responses |= quorum("r-a", **(ACCEPTED if new is None else new))
+    return observation(of, answers=responses, after=after)
 
 
-def both_lost(mark: str) -> World:
+def world_with_both_services_lost(mark: str) -> World:
     """Return a world in which both the recovered service and the old service are lost.
 
     The members had opened the recovered service. The old service had come back, and had committed up to `mark`.
@@ -70,7 +70,7 @@ def both_lost(mark: str) -> World:
         world.step()
     key = world.status.service.public_key
     assert key is not None
-    world.history.must.record_committed(key, TxID.parse(mark))
+    world.history.invariants.record_committed(key, TxID.parse(mark))
     world.status.high_water_mark = HighWaterMark(tx_id=mark, service=key, seen_at=world.now)
     world.settle()
     return world

@@ -21,11 +21,11 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     node_id,
     observation,
     record,
     status,
+    terminated,
     view,
 )
 from unit.domain.world import World
@@ -79,10 +79,10 @@ def test_candidate_that_fails_with_a_snapshot_is_retried_without_it(
     snapshot: int | None, exit_code: int, next_ones: list[int | None]
 ) -> None:
     """`next_ones` holds the minimum snapshot seqno of each later node on the volume."""
-    ended = end().model_copy(update={"exit_code": exit_code})
+    ended = terminated().model_copy(update={"exit_code": exit_code})
     failed = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=ended)
     running = attempt(candidate("a", snapshot=snapshot, aborts=ABORTS - 1), timeline=Timeline(proven_at=START))
-    known = status(record("a", ended=end()), failed, attempt=running)
+    known = status(record("a", ended=terminated()), failed, attempt=running)
     for after in (0, 60):
         ctx = context(known, after=after)
         reconcile_attempt(ctx, view(ctx), QuorumLoss(True, "lost"))
@@ -98,7 +98,7 @@ PARTIAL_ANSWER = NodeAnswers(reached=True, node_id=node_id("c"), awaited=True)
 
 def attempt_begins(said: NodeAnswers | None, **of: Any) -> bool:
     """Return whether an attempt begins if two of three nodes have terminated and the third gives this answer."""
-    known = status(*(record(n, ended=end()) for n in "ab"), record("c", **of))
+    known = status(*(record(n, ended=terminated()) for n in "ab"), record("c", **of))
     known.configuration = configuration("a", "b", "c")
     answers_of = {"c": said} if said is not None else {}
     return decide(observation(known, answers=answers_of)).status.attempt is not None
@@ -112,14 +112,14 @@ def test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out() -
     assert attempt_begins(replace(answers("c", configs=[config("a", "b", "c")]), awaited=True)), (
         "it has said all that matters"
     )
-    assert attempt_begins(AWAITED, ended=end()), "it has ended"
+    assert attempt_begins(AWAITED, ended=terminated()), "it has ended"
 
 
 def test_volume_is_not_skipped_while_a_response_from_its_node_is_awaited() -> None:
     running = record("s", volume="v-s")
     of = unfenced("s")
-    for said, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
-        ctx = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": said})
+    for reported, result in ((AWAITED, None), (replace(AWAITED, awaited=False), CandidateResult.UNREACHABLE)):
+        ctx = context(status(running, attempt=of.model_copy(deep=True)), after=10, answers={"s": reported})
         assert ctx.status.attempt is not None
         skip_if_unresponsive(ctx, ctx.status.attempt.candidates[0])
         assert ctx.status.attempt.candidates[0].result is result

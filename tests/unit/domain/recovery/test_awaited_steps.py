@@ -31,9 +31,9 @@ def service_view(answers: dict[str, NodeAnswers]) -> ServiceView:
 
 def with_state(answers: dict[str, NodeAnswers], name: str, state: str, **fields: Any) -> dict[str, NodeAnswers]:
     """Return a copy of the answers in which one node has a different state."""
-    said = answers[name]
-    assert said.state is not None
-    return {**answers, name: replace(said, state=replace(said.state, state=state, **fields))}
+    reported = answers[name]
+    assert reported.state is not None
+    return {**answers, name: replace(reported, state=replace(reported.state, state=state, **fields))}
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_dead_end_requires_a_commit_in_the_view_of_the_primary() -> None:
 def test_no_dead_end_in_versions_whose_next_primary_opens_the_service(
     version: str | None, awaited: AwaitedStep
 ) -> None:
-    answers = {name: replace(said, version=version) for name, said in recovering_answers("a", "b").items()}
+    answers = {name: replace(reported, version=version) for name, reported in recovering_answers("a", "b").items()}
     assert awaited_step(service_view(answers)) is awaited
 
 
@@ -109,8 +109,8 @@ def test_decryption_progress_is_unknown_if_no_node_reports_it() -> None:
 def test_a_voter_that_may_still_be_decrypting_rules_out_a_dead_end():
     stuck = recovering_answers("a", "b", "c")
     assert awaited_step(service_view(stuck)) is AwaitedStep.DEAD_END
-    for said in (
+    for reported in (
         with_state(stuck, "c", "Hibernating"),
         {**stuck, "c": replace(stuck["c"], state=None)},
     ):
-        assert awaited_step(service_view(said)) is AwaitedStep.DECRYPTING
+        assert awaited_step(service_view(reported)) is AwaitedStep.DECRYPTING

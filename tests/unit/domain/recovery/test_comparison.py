@@ -60,10 +60,10 @@ def replayed(
     """Return a draft in which the candidate on `v-a` reports a service created at `created` (None: no response)."""
     node = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, state="Running", stop=stop)
     recovery: dict[str, Any] = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
-    said = {"r-a": answers("r-a", **recovery, previous=OLD, created=created)} if created is not None else {}
+    responses = {"r-a": answers("r-a", **recovery, previous=OLD, created=created)} if created is not None else {}
     pods = {one.name: one for one in (pod("r-a", stage=stage), *beside)}
     known = status(node, attempt=attempt(of or candidate("a", survey=UNCOMPARED)))
-    return context(known, pods=pods, answers=said, claims={"v-a": claim("v-a")}, **fields)
+    return context(known, pods=pods, answers=responses, claims={"v-a": claim("v-a")}, **fields)
 
 
 def gathered(ctx: Draft) -> Candidate:

@@ -11,7 +11,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.steps.candidates import retry_corrected_candidates
 from ccf_operator.model.txid import TxID
-from unit.domain.given import at, attempt, candidate, context, end, pod, record, recovered, spec, status
+from unit.domain.given import at, attempt, candidate, context, pod, record, recovered, spec, status, terminated
 
 OLD_DIGEST, CURRENT_DIGEST = pod_spec_digest(spec(image="mistyped")), pod_spec_digest(spec())
 STUCK = pod("r-a", ccf=ContainerView(), stage=ContainerView())
@@ -67,12 +67,16 @@ def test_candidate_with_no_retries_left_is_retried_after_the_spec_is_corrected(
     result: CandidateResult | None, again: bool
 ) -> None:
     of = candidate("a", node=None, result=result, tries=4, spec_digest=OLD_DIGEST, stage=CandidateStage.DONE)
-    assert (candidate_of(corrected(of, None, ended=end())).retry_at is not None) is again
+    assert (candidate_of(corrected(of, None, ended=terminated())).retry_at is not None) is again
     assert (
-        candidate_of(corrected(of.model_copy(update={"spec_digest": CURRENT_DIGEST}), None, ended=end())).retry_at
+        candidate_of(
+            corrected(of.model_copy(update={"spec_digest": CURRENT_DIGEST}), None, ended=terminated())
+        ).retry_at
         is None
     )
-    assert candidate_of(corrected(of.model_copy(update={"spec_digest": None}), None, ended=end())).retry_at is None
+    assert (
+        candidate_of(corrected(of.model_copy(update={"spec_digest": None}), None, ended=terminated())).retry_at is None
+    )
 
 
 @pytest.mark.parametrize(
@@ -88,7 +92,7 @@ def test_damaged_candidate_is_retried_after_a_spec_change_only_if_ccf_exited_wit
     evidence: TerminationEvidence, code: int, again: bool
 ) -> None:
     of = candidate("a", result=CandidateResult.DAMAGED, spec_digest=OLD_DIGEST)
-    ended = end(evidence).model_copy(update={"exit_code": code})
+    ended = terminated(evidence).model_copy(update={"exit_code": code})
     assert (candidate_of(corrected(of, None, ended=ended)).node is None) is again
 
 

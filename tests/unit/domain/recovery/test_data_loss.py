@@ -49,11 +49,11 @@ def test_ledger_on_a_failed_host_does_not_count_toward_the_proof(wording) -> Non
 
 def test_each_doubt_about_a_ledger_has_its_own_explanation(wording) -> None:
     of = attempt(recovered("a", "2.20"), recovered("b", "2.20"))
-    told = {}
+    reported = {}
     for doubt in DiskDoubt:
-        [told[doubt.name]] = describe_assessment(assess_ledgers(of, lambda _node, doubt=doubt: doubt))
-    assert len(set(told.values())) == len(DiskDoubt)
-    assert told == wording
+        [reported[doubt.name]] = describe_assessment(assess_ledgers(of, lambda _node, doubt=doubt: doubt))
+    assert len(set(reported.values())) == len(DiskDoubt)
+    assert reported == wording
 
 
 def test_volume_counts_only_for_the_node_that_wrote_it_last() -> None:
@@ -114,6 +114,6 @@ def test_unread_volume_of_a_possibly_opened_service_is_reported(wording) -> None
     of = attempt(recovered("a", "2.20"), recovered("b", "2.20"), unread, node_volumes={})
     assessment = assess_ledgers(of, lambda _: None, NEW)
     assert AttemptNotRead("v-c", NEW) in assessment.findings
-    (told,) = [loss for loss in describe_assessment(assessment) if "v-c" in loss]
-    assert NEW[:8] in told
-    assert told == wording
+    (reported,) = [loss for loss in describe_assessment(assessment) if "v-c" in loss]
+    assert NEW[:8] in reported
+    assert reported == wording

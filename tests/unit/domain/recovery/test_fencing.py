@@ -23,7 +23,6 @@ from unit.domain.given import (
     claim,
     config,
     context,
-    end,
     ended_container,
     machine,
     node_id,
@@ -31,6 +30,7 @@ from unit.domain.given import (
     record,
     spec,
     status,
+    terminated,
     volume,
 )
 
@@ -47,7 +47,9 @@ def fenced(
 ) -> Draft:
     """Run the fencing step once for the volume v-a, with these additional node records."""
     running = of if of is not None else unfenced()
-    ctx = context(status(record("a", ended=end(), volume="v-a"), *nodes, attempt=running), after=after, **observed)
+    ctx = context(
+        status(record("a", ended=terminated(), volume="v-a"), *nodes, attempt=running), after=after, **observed
+    )
     assert ctx.status.attempt is not None
     fence_volumes(ctx, loss)
     return ctx
@@ -85,7 +87,7 @@ def test_fenced_volume_gets_a_candidate_in_a_new_generation() -> None:
 
 
 def least_snapshot_of_plan(check: LedgerCheck) -> int | None:
-    of = status(record("a", ended=end(), volume="v-a"), volumes=[volume("v-a", check=check)], attempt=unfenced())
+    of = status(record("a", ended=terminated(), volume="v-a"), volumes=[volume("v-a", check=check)], attempt=unfenced())
     ctx = context(of)
     fence_volumes(ctx, PROVEN)
     node = planned_node(ctx)
@@ -136,7 +138,7 @@ def test_fencing_is_revocable_until_the_pod_is_being_deleted(fields: dict[str, A
 
 
 @pytest.mark.parametrize(
-    "fields", [{"stop": "RecoveryStarted"}, {"stop": "Fenced", "attempt": 1}, {"stop": "Fenced", "ended": end()}]
+    "fields", [{"stop": "RecoveryStarted"}, {"stop": "Fenced", "attempt": 1}, {"stop": "Fenced", "ended": terminated()}]
 )
 def test_only_fencing_of_a_live_node_of_the_old_service_is_revocable(fields: dict[str, Any]) -> None:
     ctx = context(status(record("a", **fields)), pods={"a": pod("a")})
@@ -173,7 +175,7 @@ def test_survivor_that_responds_late_is_still_fenced() -> None:
     node = ctx.status.node("s")
     assert node is not None
     assert node.stop is not None
-    ctx = fenced(survivor(ended=end()), of=given_up, after=510)
+    ctx = fenced(survivor(ended=terminated()), of=given_up, after=510)
     assert planned_node(ctx) is not None
     assert result_of(ctx) is None
 

@@ -51,7 +51,7 @@ def test_starting_a_recovery_announces_the_approval() -> None:
 def test_adoption_does_not_count_a_volume_that_failed_the_check(trust) -> None:
     world = network(WriteCheckResult.MISSING, 2, trust)
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     assert world.status.orphaned_volumes is not None
     assert world.status.orphaned_volumes.token is not None

@@ -23,17 +23,17 @@ from unit.domain.given import (
     chosen_node,
     config,
     context,
-    end,
     pending,
     pod,
     record,
     recovered,
     status,
+    terminated,
     view,
     volume,
 )
 
-WINNER = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=end())
+WINNER = record("r-a", volume="v-a", generation=1, command=Command.RECOVER, attempt=1, ended=terminated())
 
 
 def joined(name: str, **fields: Any) -> NodeAnswers:
@@ -59,8 +59,8 @@ def are_orphaned(*said: NodeAnswers | None, second: Mapping[str, Any] = MappingP
         record("j2", attempt=1, join_target="r-a", **second),
         attempt=attempt(recovered("a", "2.20"), winner=chosen_node("r-a"), phase=AttemptPhase.JOINING),
     )
-    heard = {f"j{number}": one for number, one in enumerate(said, 1) if one is not None}
-    return are_joiners_orphaned(context(of, answers=heard, **observed), of.nodes)
+    responses = {f"j{number}": one for number, one in enumerate(said, 1) if one is not None}
+    return are_joiners_orphaned(context(of, answers=responses, **observed), of.nodes)
 
 
 @pytest.mark.parametrize(
@@ -113,7 +113,7 @@ def test_staging_joiner_is_stopped_if_the_winner_terminates_before_any_node_join
     reconcile_recovered_network(ctx, view(ctx), QuorumLoss(True, "all have ended"))
     assert ctx.status.attempt is not None
     assert [one.stop for one in ctx.status.nodes] == [None, None, StopReason.TARGET_GONE if has_ended else None]
-    ctx.status.nodes[-1].ended = end()
+    ctx.status.nodes[-1].ended = terminated()
     assert (find_unopenable_network(ctx, recovering_view(ctx)) is not None) is has_ended
 
 
@@ -129,7 +129,7 @@ def test_only_a_joiner_that_may_have_run_may_have_written_an_opening(
     evidence: TerminationEvidence, unseen: bool, doubted: list[int]
 ) -> None:
     """If a volume that may contain an opening is unreadable, the next attempt requires approval."""
-    ended = end().model_copy(update={"evidence": evidence, "unseen": unseen})
+    ended = terminated().model_copy(update={"evidence": evidence, "unseen": unseen})
     of = status(
         WINNER,
         record("j", attempt=1, generation=2, join_target="r-a", node_id=None, ended=ended),

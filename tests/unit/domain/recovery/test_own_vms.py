@@ -16,7 +16,7 @@ from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses, why_writes_may_be_lost
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt
 from unit.domain import given
-from unit.domain.given import START, end, node_id, record
+from unit.domain.given import START, node_id, record, terminated
 from unit.domain.world import World
 
 CONFIDENTIAL = {"platform": "AKSVirtualNodes", "securityPolicy": {"configMapKeyRef": {"name": "policy", "key": "rego"}}}
@@ -55,8 +55,8 @@ def test_a_running_kubernetes_node_does_not_prove_that_writes_were_kept(own_vm, 
 @pytest.mark.parametrize(
     ("nodes", "adoption", "doubt"),
     [
-        ([record("a", own_vm=True, ended=end())], None, DiskDoubt.OWN_VM),
-        ([record("a", ended=end(kept=False)), record("b", own_vm=True)], None, None),
+        ([record("a", own_vm=True, ended=terminated())], None, DiskDoubt.OWN_VM),
+        ([record("a", ended=terminated(kept=False)), record("b", own_vm=True)], None, None),
         ([], adopted("a"), DiskDoubt.OWN_VM),
         ([record("b", own_vm=True)], adopted(), None),
         ([record("b", own_vm=True)], None, DiskDoubt.OWN_VM),
@@ -86,7 +86,7 @@ def test_recovery_requires_approval_unless_enough_nodes_had_no_vm(with_vm, trust
 def test_adopted_volumes_remember_the_vms(trust, wording) -> None:
     world = network(3, trust)
     world.delete()
-    world.create_again()
+    world.recreate()
     world.settle()
     assert world.status.orphaned_volumes is not None
     assert world.status.orphaned_volumes.token is not None
@@ -111,7 +111,7 @@ def test_starting_a_recovery_announces_the_approval(with_vm, trust, announced) -
 @pytest.mark.parametrize("trust", [False, True])
 @pytest.mark.parametrize(("with_vm", "tolerated"), [("", 1), ("a", 0), ("abc", -2)])
 def test_running_nodes_with_a_vm_tolerate_no_loss(with_vm, trust, tolerated) -> None:
-    nodes = [record(name, machine=given.on(name), own_vm=name in with_vm or None) for name in "abc"]
+    nodes = [record(name, machine=given.host_record(name), own_vm=name in with_vm or None) for name in "abc"]
     status = given.status(*nodes, configuration=given.configuration(*"abc"))
     context = given.context(status, spec=given.spec(recovery={"trustMachineDisks": trust}))
     assert tolerated_volume_losses(context) == tolerated
@@ -119,7 +119,7 @@ def test_running_nodes_with_a_vm_tolerate_no_loss(with_vm, trust, tolerated) -> 
 
 @pytest.mark.parametrize(("confidential", "reported"), [(None, True), (CONFIDENTIAL, False)])
 def test_a_confidential_network_has_no_metric_that_would_alert_permanently(confidential, reported) -> None:
-    nodes = [record(name, machine=given.on(name), own_vm=True) for name in "abc"]
+    nodes = [record(name, machine=given.host_record(name), own_vm=True) for name in "abc"]
     status = given.status(*nodes, configuration=given.configuration(*"abc"))
     metrics = {one.metric for one in measure(given.context(status, spec=given.spec(confidential=confidential)))}
     assert ("ccf_network_tolerated_volume_losses" in metrics) is reported

@@ -35,7 +35,6 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    end,
     machine,
     node_id,
     pod,
@@ -44,6 +43,7 @@ from unit.domain.given import (
     recovered,
     spec,
     status,
+    terminated,
     view,
     volume,
 )
@@ -52,7 +52,7 @@ CHOSEN = chosen_node("r-a", service_certificate=f"PEM {NEW}")
 
 
 def old_node(name: str, **fields: Any) -> NodeRecord:
-    return record(name, ended=end(), released=True, stop="Fenced", **fields)
+    return record(name, ended=terminated(), released=True, stop="Fenced", **fields)
 
 
 def winner(**fields: Any) -> NodeRecord:
@@ -175,7 +175,7 @@ def test_time_without_a_primary_is_recorded_and_cleared() -> None:
 
 
 def test_joiners_write_to_unused_generations() -> None:
-    ctx = reconcile(winner(), loser(ended=end(), released=True), answers=recovering_answers("r-a"))
+    ctx = reconcile(winner(), loser(ended=terminated(), released=True), answers=recovering_answers("r-a"))
     for found in new_joiners(ctx):
         assert all(
             found.generation != other.generation
@@ -201,7 +201,7 @@ def test_members_are_asked_only_after_every_other_candidate_has_terminated() -> 
     )
     assert attempt_of(waiting).phase is AttemptPhase.JOINING
     asked = reconcile(
-        winner(), loser(stop="Loser", ended=end()), *joined, answers=recovering_answers("r-a", "j1", "j2")
+        winner(), loser(stop="Loser", ended=terminated()), *joined, answers=recovering_answers("r-a", "j1", "j2")
     )
     assert attempt_of(asked).phase is AttemptPhase.AWAITING_MEMBERS
 
@@ -250,9 +250,9 @@ def test_a_joiner_counts_when_it_has_caught_up() -> None:
 
 def test_stuck_joiner_delays_the_members_only_until_its_deadline() -> None:
     nodes = [winner(), joiner("j1", joined_at=at(1)), joiner("j2")]
-    said = recovering_answers("r-a", "j1")
-    assert attempt_of(reconcile(*nodes, answers=said, after=599)).phase is AttemptPhase.JOINING
-    assert attempt_of(reconcile(*nodes, answers=said, after=601)).phase is AttemptPhase.AWAITING_MEMBERS
+    responses = recovering_answers("r-a", "j1")
+    assert attempt_of(reconcile(*nodes, answers=responses, after=599)).phase is AttemptPhase.JOINING
+    assert attempt_of(reconcile(*nodes, answers=responses, after=601)).phase is AttemptPhase.AWAITING_MEMBERS
 
 
 def test_joiner_that_is_not_running_delays_the_members_for_one_minute() -> None:
@@ -282,7 +282,7 @@ def test_staging_joiner_has_the_same_deadline_as_a_running_joiner() -> None:
 
 
 def test_terminated_joiner_is_replaced_after_a_backoff() -> None:
-    dead = joiner("j1", ended=end(after=100))
+    dead = joiner("j1", ended=terminated(after=100))
     first = reconcile(winner(), dead, joiner("j2"), answers=recovering_answers("r-a", "j2"), after=100)
     assert node(first, "j1").stop is not None
     assert not new_joiners(first)
@@ -309,14 +309,16 @@ def test_scaling_down_to_one_node_during_a_recovery_plans_no_joiners() -> None:
 
 
 def test_attempt_is_superseded_if_the_lone_winner_terminates_before_members_are_asked() -> None:
-    ctx = reconcile(winner(ended=end()))
+    ctx = reconcile(winner(ended=terminated()))
     assert last_result(ctx) is AttemptResult.SUPERSEDED
     assert possibly_opened(ctx) is None
 
 
 def test_attempt_continues_if_the_winner_terminates_after_its_joiners_have_joined() -> None:
     network = configuration("r-a", "j1", "j2").model_copy(update={"service": NEW})
-    ctx = reconcile(winner(ended=end()), joiner("j1"), joiner("j2"), of=running_attempt(network=network), answers={})
+    ctx = reconcile(
+        winner(ended=terminated()), joiner("j1"), joiner("j2"), of=running_attempt(network=network), answers={}
+    )
     assert attempt_of(ctx).number == 1
 
 
@@ -331,7 +333,7 @@ def test_attempt_continues_if_the_winner_terminates_after_its_joiners_have_joine
 )
 def test_lost_network_that_may_have_opened_is_recorded_as_a_prior_network(of: Attempt) -> None:
     # Clients may have written to it. Those commits must not be lost because the operator was not running.
-    ctx = reconcile(winner(ended=end()), joiner("j1", ended=end()), of=of)
+    ctx = reconcile(winner(ended=terminated()), joiner("j1", ended=terminated()), of=of)
     assert last_result(ctx) is AttemptResult.SUPERSEDED
     prior = possibly_opened(ctx)
     assert prior is not None
@@ -355,7 +357,7 @@ def test_next_attempt_uses_no_snapshots_after_a_winner_aborted_with_one(
 ) -> None:
     of = running_attempt()
     of.candidates[0].snapshot = snapshot
-    ctx = reconcile(winner(ended=end().model_copy(update={"exit_code": exit_code})), of=of)
+    ctx = reconcile(winner(ended=terminated().model_copy(update={"exit_code": exit_code})), of=of)
     assert last_result(ctx) is AttemptResult.SUPERSEDED
     if since is not None:
         ctx.status.history.insert(0, AttemptSummary(number=2, result=since, ended_at=at(0)))
@@ -388,15 +390,15 @@ def test_next_attempt_uses_no_snapshots_after_joiners_failed_to_get_one(
 
 def test_decryption_failure_is_reported_and_an_equal_ledger_is_chosen_next(wording) -> None:
     # CCF facts §4.6: damage in the private part may show only once the shares are there.
-    aborted = end().model_copy(
+    aborted = terminated().model_copy(
         update={"exit_code": 134, "message": "Private recovery did not reach public ledger seqno"}
     )
     asked = running_attempt(phase=AttemptPhase.AWAITING_MEMBERS, timeline=Timeline(chosen_at=at(0), accepted_at=at(5)))
-    ctx = reconcile(winner(ended=aborted), joiner("j1", ended=end()), of=asked)
-    said = ctx.status.history[0].message
-    assert all(data in said for data in ("r-a", "v-a", "134", aborted.message))
-    assert said == wording
-    assert "j1" not in said, "it was killed"
+    ctx = reconcile(winner(ended=aborted), joiner("j1", ended=terminated()), of=asked)
+    reported = ctx.status.history[0].message
+    assert all(data in reported for data in ("r-a", "v-a", "134", aborted.message))
+    assert reported == wording
+    assert "j1" not in reported, "it was killed"
     ctx.status.prior_networks = []
     following = begin_attempt(ctx)
     assert following.tried == ["v-a"]
@@ -419,10 +421,10 @@ def test_attempt_is_superseded_if_the_winner_is_blocked_by_a_terminated_joiner()
         status="Recovering",
         state="PartOfPublicNetwork",
     )
-    ctx = reconcile(winner(), joiner("j1", ended=end()), answers={"r-a": stuck})
+    ctx = reconcile(winner(), joiner("j1", ended=terminated()), answers={"r-a": stuck})
     assert last_result(ctx) is AttemptResult.SUPERSEDED
     assert possibly_opened(ctx) is None, "whoever leads it last says that it has not been opened"
-    silent = reconcile(winner(), joiner("j1", ended=end()), answers={})
+    silent = reconcile(winner(), joiner("j1", ended=terminated()), answers={})
     assert silent.status.attempt is not None
 
 
@@ -430,9 +432,9 @@ def dead_end(recovery: Attempt | None = None, after: float = 0, **fields: Any) -
     """Two joiners after the winner died between private recovery and the commit of the opening (CCF facts §8.8)."""
     network = configuration("r-a", "j1", "j2").model_copy(update={"service": NEW})
     known: dict[str, Any] = {"status": "WaitingForRecoveryShares", "view": 5, "commit": "5.40"}
-    said = recovering_answers("j1", "j2", members=("r-a", "j1", "j2"), **{**known, **fields})
+    responses = recovering_answers("j1", "j2", members=("r-a", "j1", "j2"), **{**known, **fields})
     of = recovery or running_attempt(network=network, phase=AttemptPhase.AWAITING_MEMBERS)
-    return reconcile(winner(ended=end()), joiner("j1"), joiner("j2"), of=of, answers=said, after=after)
+    return reconcile(winner(ended=terminated()), joiner("j1"), joiner("j2"), of=of, answers=responses, after=after)
 
 
 def test_persistent_dead_end_supersedes_the_attempt() -> None:
@@ -534,17 +536,17 @@ def test_attempt_succeeds_if_members_open_the_service_before_all_nodes_join() ->
 
 
 def test_open_status_does_not_complete_the_attempt_until_the_application_is_ready() -> None:
-    said = recovering_answers("r-a", "j1", "j2", status="Open", ready_app=False)
+    responses = recovering_answers("r-a", "j1", "j2", status="Open", ready_app=False)
     nodes = [winner(), joiner("j1", joined_at=at(1)), joiner("j2", joined_at=at(1))]
-    assert reconcile(*nodes, answers=said).status.attempt is not None
+    assert reconcile(*nodes, answers=responses).status.attempt is not None
 
 
 def test_attempt_is_abandoned_if_the_old_quorum_returns_before_members_accept() -> None:
     # This happens only if a Kubernetes node was wrongly declared lost.
     survivors = [record("s", volume="v-s"), record("t", volume="v-t")]
-    said = {**recovering_answers("r-a"), **quorum("s", "t")}
-    probe = context(status(*survivors, winner(), attempt=running_attempt()), answers=said)
-    ctx = reconcile(winner(), *survivors, answers=said, base=view(probe))
+    responses = {**recovering_answers("r-a"), **quorum("s", "t")}
+    probe = context(status(*survivors, winner(), attempt=running_attempt()), answers=responses)
+    ctx = reconcile(winner(), *survivors, answers=responses, base=view(probe))
     assert last_result(ctx) is AttemptResult.ABANDONED
     assert node(ctx, "r-a").stop is not None
     assert node(ctx, "s").stop is None
@@ -553,11 +555,11 @@ def test_attempt_is_abandoned_if_the_old_quorum_returns_before_members_accept() 
 @pytest.mark.parametrize(("since", "abandoned"), [(30, True), (90, False)])
 def test_unresponsive_winner_is_not_abandoned_once_members_could_have_opened_it(since: int, abandoned: bool) -> None:
     survivors = [record("s", volume="v-s"), record("t", volume="v-t")]
-    said = quorum("s", "t")
-    probe = context(status(*survivors, winner(), attempt=running_attempt()), answers=said)
+    responses = quorum("s", "t")
+    probe = context(status(*survivors, winner(), attempt=running_attempt()), answers=responses)
     chosen = running_attempt(timeline=Timeline(proven_at=at(-since), chosen_at=at(-since)))
     ctx = reconcile(
-        winner(), *survivors, of=chosen, answers=said, base=view(probe), loss=QuorumLoss(False, "it is back")
+        winner(), *survivors, of=chosen, answers=responses, base=view(probe), loss=QuorumLoss(False, "it is back")
     )
     assert (ctx.status.attempt is None) is abandoned
     assert (node(ctx, "r-a").stop is not None) is abandoned
@@ -565,14 +567,14 @@ def test_unresponsive_winner_is_not_abandoned_once_members_could_have_opened_it(
 
 def test_terminated_joiners_without_a_known_id_do_not_count_as_survivors() -> None:
     known = configuration("r-a", pending=[["r-a", "j1", "j2"]]).model_copy(update={"service": NEW})
-    unmet = [joiner(name, node_id=None, ended=end()) for name in ("j1", "j2")]
+    unmet = [joiner(name, node_id=None, ended=terminated()) for name in ("j1", "j2")]
     assert (
-        last_result(reconcile(winner(ended=end()), *unmet, of=running_attempt(network=known)))
+        last_result(reconcile(winner(ended=terminated()), *unmet, of=running_attempt(network=known)))
         is AttemptResult.SUPERSEDED
     )
 
 
 def test_attempt_is_superseded_if_the_host_of_the_winner_is_out_of_service() -> None:
-    gone: Ended = end(TerminationEvidence.OUT_OF_SERVICE)
+    gone: Ended = terminated(TerminationEvidence.OUT_OF_SERVICE)
     assert last_result(reconcile(winner(ended=gone))) is AttemptResult.SUPERSEDED
     assert volume("v-a").lineage == [0]

@@ -16,7 +16,7 @@ from ccf_operator.domain.recovery.results import Deadlines, Judgement, blame_sna
 from ccf_operator.domain.steps.candidates import update_candidate
 from ccf_operator.domain.steps.node_records import update_progress
 from ccf_operator.model.txid import TxID
-from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, end, pod, record, stage_message, survey
+from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, pod, record, stage_message, survey, terminated
 
 DEADLINES = Deadlines(start=timedelta(minutes=10), progress=timedelta(minutes=10))
 
@@ -90,8 +90,8 @@ def test_unexpected_previous_identity_means_wrong_service() -> None:
 
 def test_unexpected_service_key_in_the_survey_means_wrong_service() -> None:
     # The previous identity comes from the node's configuration. The ledger shows which service wrote it.
-    said = recovering()
-    assert result(judged(said, survey=stage_message("2.20", serviceKey="2" * 64))) is CandidateResult.WRONG_SERVICE
+    reported = recovering()
+    assert result(judged(reported, survey=stage_message("2.20", serviceKey="2" * 64))) is CandidateResult.WRONG_SERVICE
 
 
 def test_candidate_is_not_judged_until_it_reports_the_previous_identity() -> None:
@@ -121,9 +121,9 @@ def test_recovery_without_a_valid_survey_is_damage(survey: str) -> None:
 
 
 def test_startup_snapshot_is_accepted_only_if_stage_provided_it() -> None:
-    said = recovering()
-    assert said.state is not None
-    started = replace(said, state=replace(said.state, startup_seqno=12))
+    reported = recovering()
+    assert reported.state is not None
+    started = replace(reported, state=replace(reported.state, startup_seqno=12))
     given = json.dumps({**json.loads(stage_message("2.20")), "snapshot": 12})
     assert result(judged(started)) is CandidateResult.DAMAGED
     assert result(judged(started, survey=given)) is CandidateResult.RECOVERED
@@ -152,7 +152,7 @@ def test_service_created_from_an_empty_ledger_is_damage() -> None:
 def ended_with(
     code: int, evidence: TerminationEvidence = TerminationEvidence.CONTAINER_TERMINATED, **fields: Any
 ) -> Ended:
-    return end(evidence).model_copy(update={"exit_code": code, **fields})
+    return terminated(evidence).model_copy(update={"exit_code": code, **fields})
 
 
 @pytest.mark.parametrize("code", [134, 1, 139])

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
-from unit.domain.given import configuration, context, end, on, record, spec, status
+from unit.domain.given import configuration, context, host_record, record, spec, status, terminated
 
 
 def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:
@@ -18,19 +18,26 @@ def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:
     ("machines", "expected"), [("123", 1), ("122", 0), ("111", 0), ("12345", 2), ("12344", 1), ("12333", 0)]
 )
 def test_hosts_with_the_most_volumes_are_assumed_to_fail_first(machines: str, expected: int) -> None:
-    assert tolerated([record(name, machine=on(it)) for name, it in zip("abcde", machines, strict=False)]) == expected
+    assert (
+        tolerated([record(name, machine=host_record(it)) for name, it in zip("abcde", machines, strict=False)])
+        == expected
+    )
 
 
 @pytest.mark.parametrize(
     ("ended", "expected"),
     [
-        (end(), 1),
-        (end(kept=False), 0),
-        (end(TerminationEvidence.OUT_OF_SERVICE, kept=False), 0),
-        (end(TerminationEvidence.MACHINE_DELETED, kept=False), 0),
+        (terminated(), 1),
+        (terminated(kept=False), 0),
+        (terminated(TerminationEvidence.OUT_OF_SERVICE, kept=False), 0),
+        (terminated(TerminationEvidence.MACHINE_DELETED, kept=False), 0),
     ],
 )
 def test_volume_that_may_lack_recent_writes_counts_only_if_disks_are_trusted(ended: Ended, expected: int) -> None:
-    nodes = [record("a", machine=on("1")), record("b", machine=on("2")), record("c", machine=on("3"), ended=ended)]
+    nodes = [
+        record("a", machine=host_record("1")),
+        record("b", machine=host_record("2")),
+        record("c", machine=host_record("3"), ended=ended),
+    ]
     assert tolerated(nodes) == expected
     assert tolerated(nodes, trustMachineDisks=True) == 1

@@ -17,15 +17,19 @@ from unit.domain.given import (
     OLD,
     UID,
     at,
-    end,
     observation,
     quorum,
+    terminated,
 )
-from unit.domain.recovery.both_services import both, both_lost, seen_both
+from unit.domain.recovery.both_services import (
+    two_services_observation,
+    two_services_status,
+    world_with_both_services_lost,
+)
 
 
 def reconcile(of: NetworkStatus, *decisions: DecisionView, **observed: Any) -> Plan:
-    return decide(replace(seen_both(of, **observed), decisions=decisions))
+    return decide(replace(two_services_observation(of, **observed), decisions=decisions))
 
 
 def decided(action: Action, token: str) -> DecisionView:
@@ -47,7 +51,7 @@ def token(plan: Plan) -> str:
 
 
 def test_two_live_services_block_the_recovery_and_no_node_is_stopped() -> None:
-    plan = reconcile(both())
+    plan = reconcile(two_services_status())
     assert (plan.status.phase, plan.status.reason) == (Phase.BLOCKED, "TwoServices")
     assert deleted_pods(plan) == []
     assert "2.24" in plan.status.next_step
@@ -57,25 +61,25 @@ def test_two_live_services_block_the_recovery_and_no_node_is_stopped() -> None:
 
 def test_unaccepted_recovery_is_abandoned_when_the_old_service_returns() -> None:
     offered = {"key": NEW, "status": "Recovering", "state": "PartOfPublicNetwork", "recovery_count": 1}
-    plan = reconcile(both(accepted=False), new=offered)
+    plan = reconcile(two_services_status(accepted=False), new=offered)
     assert plan.status.history[0].result is AttemptResult.ABANDONED
 
 
 def test_possibly_accepted_recovery_is_not_abandoned_when_the_old_service_returns() -> None:
-    heard = quorum("a", "b", members="abc")
-    plan = decide(observation(both(accepted=False), answers=heard, after=10))
+    responses = quorum("a", "b", members="abc")
+    plan = decide(observation(two_services_status(accepted=False), answers=responses, after=10))
     assert plan.status.reason == "TwoServices"
     assert deleted_pods(plan) == []
 
 
 def test_open_recovered_service_does_not_complete_the_attempt_while_the_old_one_may_run() -> None:
     opened = {"key": NEW, "status": "Open", "recovery_count": 1, "created": "4.21"}
-    assert reconcile(both(), new=opened).status.reason == "TwoServices"
-    assert reconcile(both(), new=opened, old=False).status.attempt is not None
+    assert reconcile(two_services_status(), new=opened).status.reason == "TwoServices"
+    assert reconcile(two_services_status(), new=opened, old=False).status.attempt is not None
 
 
 def test_approval_stops_the_old_service_and_the_recovery_completes_after_it_terminates() -> None:
-    asked = reconcile(both())
+    asked = reconcile(two_services_status())
     plan = reconcile(asked.status, decided(Action.APPROVE, token(asked)), after=11)
     assert decision_state(plan) == "Applied"
     assert deleted_pods(plan) == ["a", "b"]
@@ -85,7 +89,7 @@ def test_approval_stops_the_old_service_and_the_recovery_completes_after_it_term
     for name in "ab":
         node = gone.node(name)
         assert node is not None
-        node.ended = end()
+        node.ended = terminated()
     opened = {"key": NEW, "status": "Open", "recovery_count": 1, "created": "4.21"}
     done = reconcile(gone, old=False, new=opened, after=20)
     assert done.status.history[0].result is AttemptResult.SUCCEEDED
@@ -93,7 +97,7 @@ def test_approval_stops_the_old_service_and_the_recovery_completes_after_it_term
 
 
 def test_abort_stops_the_recovered_service_and_keeps_the_old_one() -> None:
-    asked = reconcile(both())
+    asked = reconcile(two_services_status())
     plan = reconcile(asked.status, decided(Action.ABORT, token(asked)), after=11)
     assert decision_state(plan) == "Applied"
     assert plan.status.history[0].result is AttemptResult.ABANDONED
@@ -104,7 +108,7 @@ def test_abort_stops_the_recovered_service_and_keeps_the_old_one() -> None:
 
 @pytest.mark.parametrize("action", [Action.APPROVE, Action.ABORT])
 def test_token_from_before_the_conflict_is_refused(action: Action) -> None:
-    asked = reconcile(both())
+    asked = reconcile(two_services_status())
     assert asked.status.attempt is not None
     plan = reconcile(asked.status, decided(action, attempt_token(UID, asked.status.attempt)), after=11)
     assert decision_state(plan) == "Refused"
@@ -112,21 +116,21 @@ def test_token_from_before_the_conflict_is_refused(action: Action) -> None:
 
 
 def test_conflict_ends_only_when_the_old_service_has_terminated() -> None:
-    asked = reconcile(both())
+    asked = reconcile(two_services_status())
     plan = reconcile(asked.status, old=False, after=11)
     assert plan.status.reason == "TwoServices"
     gone = asked.status.model_copy(deep=True)
     for name in "ab":
         node = gone.node(name)
         assert node is not None
-        node.ended = end()
+        node.ended = terminated()
     plan = reconcile(gone, old=False, after=12)
     assert plan.status.reason != "TwoServices"
     assert "-" not in token(plan).partition("-")[2]
 
 
 def test_old_service_that_is_slow_to_stop_does_not_undo_the_approval() -> None:
-    silent = decide(observation(both(accepted=False), answers=quorum("a", "b", members="abc"), after=10))
+    silent = decide(observation(two_services_status(accepted=False), answers=quorum("a", "b", members="abc"), after=10))
     chosen = decide(
         replace(
             observation(silent.status, answers=quorum("a", "b", members="abc"), after=11),
@@ -141,7 +145,7 @@ def test_old_service_that_is_slow_to_stop_does_not_undo_the_approval() -> None:
 
 
 def test_discarding_commits_of_a_service_that_briefly_returned_requires_approval() -> None:
-    world = both_lost("2.9999")
+    world = world_with_both_services_lost("2.9999")
     attempt = world.status.attempt
     assert (world.phase(), world.status.reason) == (Phase.BLOCKED, "TwoServices")
     assert attempt is not None
@@ -157,7 +161,7 @@ def test_discarding_commits_of_a_service_that_briefly_returned_requires_approval
 
 
 def test_abort_recovers_the_old_service_when_both_services_are_lost(wording) -> None:
-    world = both_lost("2.9999")
+    world = world_with_both_services_lost("2.9999")
     assert world.status.attempt is not None
     old = world.status.service.public_key
     decision = world.decide(Action.ABORT, world.status.attempt.token)
@@ -172,6 +176,6 @@ def test_abort_recovers_the_old_service_when_both_services_are_lost(wording) -> 
 
 
 def test_no_approval_is_required_if_the_old_service_never_returned() -> None:
-    world = both_lost("2.1")
+    world = world_with_both_services_lost("2.1")
     assert world.status.attempt is not None
     assert (world.status.attempt.winner is not None, world.status.prior_networks) == (True, [])

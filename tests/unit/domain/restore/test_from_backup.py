@@ -22,7 +22,6 @@ from unit.domain.given import (
     OLD,
     UID,
     claim,
-    end,
     ended_container,
     inputs,
     observation,
@@ -31,6 +30,7 @@ from unit.domain.given import (
     service,
     spec,
     status,
+    terminated,
 )
 
 SOURCE = {"source": {"persistentVolumeClaim": {"claimName": "kept"}}}
@@ -113,7 +113,7 @@ def test_ignoring_the_restored_volume_starts_a_new_service() -> None:
 def test_network_continues_a_backup_if_its_uid_adoption_or_service_key_matches(
     uid: str, adopted_from: list[str] | None, key: str, continues: bool
 ) -> None:
-    known = status(record("a", ended=end()), service=service(adopted_from=adopted_from))
+    known = status(record("a", ended=terminated()), service=service(adopted_from=adopted_from))
     assert continues_ledger(uid, known, LedgerOrigin({UID}, key, None)) is continues
 
 

@@ -21,20 +21,20 @@ from unit.domain.given import (
     at,
     configuration,
     context,
+    host_record,
     machine,
-    made_of,
     node_id,
     observation,
-    on,
     pending,
     quorum,
+    record_with_image,
     spec,
     status,
     view,
 )
 
-ABC = [made_of(name, joined_at=at(0), machine=on(f"m-{name}")) for name in "abc"]
-NEW = made_of("n", join_target="a", machine=on("m-n"))
+ABC = [record_with_image(name, joined_at=at(0), machine=host_record(f"m-{name}")) for name in "abc"]
+NEW = record_with_image("n", join_target="a", machine=host_record("m-n"))
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "n": "Pending"}
 JOINER_PENDING = {**quorum("a", "b", "c", rows=ROWS), "n": pending("n")}
 
@@ -99,9 +99,11 @@ def test_drained_node_is_removed_when_its_replacement_is_trusted() -> None:
 
 
 def test_drained_primary_is_replaced_after_drained_backups_and_before_outdated_nodes() -> None:
-    _, changes = drain("m-a", "m-c", nodes=[*ABC, made_of("n", join_target="b")], said=JOINER_PENDING)
+    _, changes = drain("m-a", "m-c", nodes=[*ABC, record_with_image("n", join_target="b")], said=JOINER_PENDING)
     assert changes.remove == (node_id("c"),)
-    _, changes = drain("m-a", nodes=[*ABC, made_of("n", join_target="b")], said=JOINER_PENDING, replace=["b", "c"])
+    _, changes = drain(
+        "m-a", nodes=[*ABC, record_with_image("n", join_target="b")], said=JOINER_PENDING, replace=["b", "c"]
+    )
     assert changes.remove == (node_id("a"),)
 
 
@@ -147,7 +149,7 @@ def test_blocked_drain_reports_the_host_and_the_scheduling_error(wording) -> Non
 def test_node_abort_during_a_drain_does_not_fail_the_rollout() -> None:
     begun, _ = drain("m-b")
     ended = {"evidence": "ContainerTerminated", "at": at(9), "exit_code": 134, "message": "abort"}
-    gone = made_of("c", joined_at=at(0), machine=on("m-c"), ended=ended)
+    gone = record_with_image("c", joined_at=at(0), machine=host_record("m-c"), ended=ended)
     ctx, _ = drain("m-b", nodes=[*ABC[:2], gone], before=rollout_of(begun), verdict=Verdict.DEGRADED, after=10)
     assert (rollout_of(ctx).phase, rollout_of(ctx).failure) == (RolloutPhase.WAITING, None)
 

@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import JoinFailures, RefusedAttestation
 from ccf_operator.domain.rollout.failures import awaits_permission, find_failure
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
-from unit.domain.given import at, context, end, record, spec, status
+from unit.domain.given import at, context, record, spec, status, terminated
 
 NEW = spec(image="ccf:8")
 
@@ -40,7 +40,7 @@ def test_members_must_allow_new_code() -> None:
 
 
 def crashed(code: int = 134, after: float = 9, **fields: Any) -> NodeRecord:
-    ended = end(after=after).model_copy(update={"exit_code": code, "out_of_memory": fields.pop("oom", False)})
+    ended = terminated(after=after).model_copy(update={"exit_code": code, "out_of_memory": fields.pop("oom", False)})
     known = {"revision": revision_digest(NEW), "joined_at": at(1), "ended": ended}
     return record("n", **{**known, **fields})
 

@@ -12,9 +12,21 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings
-from unit.domain.given import at, attempt, candidate, context, end, made_of, pod, recovered, service, spec, status
+from unit.domain.given import (
+    at,
+    attempt,
+    candidate,
+    context,
+    pod,
+    record_with_image,
+    recovered,
+    service,
+    spec,
+    status,
+    terminated,
+)
 
-ABC = [made_of(name, joined_at=at(0)) for name in "abc"]
+ABC = [record_with_image(name, joined_at=at(0)) for name in "abc"]
 KNOWN_IMAGES = [
     ImageRecord(image=image, at=at(0), version=f"7.0.{number}") for number, image in enumerate(("ccf:7", "ccf:8"))
 ]
@@ -45,7 +57,7 @@ def previous_fallback(why: FallbackReason = FallbackReason.NOT_TRIED, **fields: 
 
 def test_no_fallback_is_needed_for_a_running_image_or_an_unopened_service() -> None:
     assert fallback_for(network(), image="ccf:7") is None
-    assert fallback_for(network(made_of("n", "ccf:8", joined_at=at(1)))) is None
+    assert fallback_for(network(record_with_image("n", "ccf:8", joined_at=at(1)))) is None
     assert fallback_for(network(service=service(opened_at=None))) is None
 
 
@@ -75,8 +87,8 @@ def test_image_that_is_too_old_for_the_ledger_is_not_a_fallback() -> None:
 def test_fallback_is_used_when_the_spec_reverts_to_an_older_major_version() -> None:
     written = LedgerVersions(oldest="6.0.28", newest="7.0.1", running="6.0.28", running_since=0)
     images = [KNOWN_IMAGES[0], KNOWN_IMAGES[1].model_copy(update={"version": "6.0.28"})]
-    mixed = [made_of("a", "ccf:7", joined_at=at(1), ccf_version="7.0.1")]
-    mixed += [made_of(name, "ccf:8", joined_at=at(0), ccf_version="6.0.28") for name in "bc"]
+    mixed = [record_with_image("a", "ccf:7", joined_at=at(1), ccf_version="7.0.1")]
+    mixed += [record_with_image(name, "ccf:8", joined_at=at(0), ccf_version="6.0.28") for name in "bc"]
     for lost in (None, attempt(candidate("a", node=None))):
         known = status(*mixed, images=images, service=service(versions=written), attempt=lost)
         assert reason(fallback_for(known)) is FallbackReason.REFUSED
@@ -84,7 +96,7 @@ def test_fallback_is_used_when_the_spec_reverts_to_an_older_major_version() -> N
 
 def unavailable(image: str, *, known: Fallback, after: float = 120) -> Fallback | None:
     """Return the fallback after a candidate has failed to pull this image for `after` seconds."""
-    candidate_node = made_of("n", image, attempt=1, node_id=None, state_since=at(0))
+    candidate_node = record_with_image("n", image, attempt=1, node_id=None, state_since=at(0))
     of = network(candidate_node, attempt=attempt(candidate("a", node="n")), fallback=known)
     return fallback_for(of, pods={"n": NO_IMAGE}, after=after)
 
@@ -111,8 +123,8 @@ def test_recovery_alternates_between_images_after_two_minutes_of_pull_failures()
 def test_recovery_switches_images_when_no_candidate_recovers(
     image: str, exit_code: int, others: Any, expected: FallbackReason | None
 ) -> None:
-    ended = end().model_copy(update={"exit_code": exit_code})
-    crashed = made_of("r-a", image, attempt=1, ended=ended)
+    ended = terminated().model_copy(update={"exit_code": exit_code})
+    crashed = record_with_image("r-a", image, attempt=1, ended=ended)
     of = attempt(candidate("a", node="r-a", result="Damaged"), *([others] if others is not None else []))
     assert reason(fallback_for(network(crashed, attempt=of, fallback=previous_fallback()))) is expected
 
@@ -121,7 +133,7 @@ def test_recovery_switches_images_when_no_candidate_recovers(
 def test_recovery_switches_images_when_aborted_candidates_would_require_approval(
     waits_for: str | None, expected: FallbackReason | None
 ) -> None:
-    crashed = made_of("r-a", "ccf:7", attempt=1, ended=end().model_copy(update={"exit_code": 134}))
+    crashed = record_with_image("r-a", "ccf:7", attempt=1, ended=terminated().model_copy(update={"exit_code": 134}))
     of = attempt(candidate("a", node="r-a", result="Damaged"), recovered("b", "2.20"), reason=waits_for)
     assert reason(fallback_for(network(crashed, attempt=of, fallback=previous_fallback()))) is expected
 
@@ -141,7 +153,7 @@ def test_image_set_after_the_quorum_is_lost_is_tried_immediately() -> None:
 
 
 def test_image_that_has_recovered_a_ledger_needs_no_fallback() -> None:
-    runs = made_of("r-b", "ccf:8", attempt=1)
+    runs = record_with_image("r-b", "ccf:8", attempt=1)
     assert fallback_for(network(runs, attempt=attempt(recovered("b", "2.7", node="r-b")))) is None
 
 
@@ -165,7 +177,7 @@ def test_image_of_a_failed_rollout_is_avoided_until_the_rollout_is_resumed() -> 
         "started_at": at(0),
         "failure": stopped,
     }
-    joined = made_of("n", "ccf:8", joined_at=at(1))
+    joined = record_with_image("n", "ccf:8", joined_at=at(1))
     assert reason(fallback_for(network(joined, rollout=rollout))) is FallbackReason.FAILED
     assert fallback_for(network(joined, rollout={**rollout, "failure": {**stopped, "resumedAt": "before"}})) is None
     assert fallback_for(network(joined, rollout={**rollout, "rollback": True})) is None, "it goes back to what has run"
@@ -195,7 +207,7 @@ def test_recovery_on_6_0_uses_only_settings_that_6_0_supports(
         image=ran.image, command=ran.command, digest=revision_digest(ran), settings=revision_settings(ran)
     )
     known = status(
-        *(made_of(name, ran.image, joined_at=at(0), ccf_version="ccf-6.0.28") for name in "abc"),
+        *(record_with_image(name, ran.image, joined_at=at(0), ccf_version="ccf-6.0.28") for name in "abc"),
         images=[ImageRecord(image="ccf:7", at=at(0), version="7.0.22")],
         current_revision=current,
         attempt=attempt(candidate("a", node=None)),

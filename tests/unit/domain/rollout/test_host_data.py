@@ -17,7 +17,7 @@ from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from unit.ccf.logged_attestation import HOST_DATA, MEASUREMENT, line
-from unit.domain.given import START, configuration, context, end, ended_container, pod, record, spec, status
+from unit.domain.given import START, configuration, context, ended_container, pod, record, spec, status, terminated
 
 
 @pytest.mark.parametrize(
@@ -37,14 +37,14 @@ def test_application_file_is_the_executable_or_its_enclave_file(command: str, ap
 
 def refused(why: str, output: ProbeOutput | None, after: float = 0) -> Draft:
     """Return a draft of a rollout in which the pod of a refused joiner still exists."""
-    said, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
+    reported, wanted = f"InvalidQuote: {why}", spec(attestation={"snpEndorsementsFile": "/endorsements"})
     made = Revision(image="ccf:7", command=wanted.command)
     rollout = RolloutStatus(previous=made, to=made, total=3, phase=RolloutPhase.WAITING, started_at=START)
-    ended = end().model_copy(update={"exit_code": 134, "message": said})
+    ended = terminated().model_copy(update={"exit_code": 134, "message": reported})
     joiner = record("n", ended=ended, stop=StopReason.NOT_JOINED, spec_digest=pod_spec_digest(wanted))
     failures = count_failure(None, joiner, "it ended", START)
     known = status(record("a"), joiner, configuration=configuration("a"), join_failures=failures, rollout=rollout)
-    pods, probes = {"n": pod("n", ccf=ended_container(134, message=said))}, {"uid-n": output} if output else {}
+    pods, probes = {"n": pod("n", ccf=ended_container(134, message=reported))}, {"uid-n": output} if output else {}
     return context(known, spec=wanted, pods=pods, probes=probes, after=after)
 
 

@@ -22,19 +22,19 @@ from unit.domain.given import (
     config,
     configuration,
     context,
-    made_of,
     node_id,
     pending,
     quorum,
     record,
+    record_with_image,
     service,
     spec,
     status,
     view,
 )
 
-ABC = [made_of(name, joined_at=at(0)) for name in "abc"]
-NEW = made_of("n", "ccf:8", join_target="a")
+ABC = [record_with_image(name, joined_at=at(0)) for name in "abc"]
+NEW = record_with_image("n", "ccf:8", join_target="a")
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "n": "Pending"}
 OLD_REVISION, NEW_REVISION = (
     Revision(image=image, command=spec().command, digest=revision_digest(spec(image=image)))
@@ -104,9 +104,9 @@ def test_rollout_waits_while_the_network_is_unhealthy(verdict: Verdict) -> None:
 
 
 def test_rollout_waits_while_a_node_catches_up_or_is_being_stopped() -> None:
-    ctx, _ = roll_out([*ABC[:2], made_of("c")])
+    ctx, _ = roll_out([*ABC[:2], record_with_image("c")])
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.CATCHING_UP)
-    ctx, _ = roll_out([*ABC, made_of("x", joined_at=at(0))])
+    ctx, _ = roll_out([*ABC, record_with_image("x", joined_at=at(0))])
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.STOPPING_NODE)
 
 
@@ -117,7 +117,9 @@ def test_rollout_waits_if_the_image_is_refused() -> None:
 
 
 def test_rollback_to_an_older_major_version_waits_and_reports_why(wording) -> None:
-    new, *old = (made_of(name, f"ccf:{number}", joined_at=at(0)) for name, number in (("a", 8), ("b", 7), ("c", 7)))
+    new, *old = (
+        record_with_image(name, f"ccf:{number}", joined_at=at(0)) for name, number in (("a", 8), ("b", 7), ("c", 7))
+    )
     versions = {"ccf:7": "6.0.28", "ccf:8": "7.0.22"}
     nodes = [one.model_copy(update={"ccf_version": versions[one.image or ""]}) for one in (new, *old)]
     ctx, _ = roll_out(nodes, versions=("6.0.28", "7.0.22"), image="ccf:7")
@@ -128,7 +130,7 @@ def test_rollback_to_an_older_major_version_waits_and_reports_why(wording) -> No
 
 
 def test_rollback_to_the_previous_patch_release_is_allowed_while_a_new_node_runs() -> None:
-    new = made_of("a", "ccf:8", joined_at=at(0), ccf_version="7.0.22")
+    new = record_with_image("a", "ccf:8", joined_at=at(0), ccf_version="7.0.22")
     old = [one.model_copy(update={"ccf_version": "7.0.14"}) for one in ABC[1:]]
     ctx, _ = roll_out([new, *old], image="ccf:7")
     assert (planned(ctx), phase_of(ctx)) == (["ccf:7"], RolloutPhase.STARTING_NODE)
@@ -158,7 +160,7 @@ def test_paused_rollout_keeps_all_nodes_and_the_pending_joiner() -> None:
 
 def test_paused_rollout_still_replaces_terminated_nodes() -> None:
     dead = quorum("a", "b", members="abc", rows=ROWS)
-    gone = made_of("c", joined_at=at(0), ended={"evidence": "ContainerTerminated", "at": at(3)})
+    gone = record_with_image("c", joined_at=at(0), ended={"evidence": "ContainerTerminated", "at": at(3)})
     _, changes = roll_out([*ABC[:2], gone, NEW], {**dead, "n": pending("n")}, verdict=Verdict.DEGRADED, paused=True)
     assert ([one.name for one in changes.trust], changes.remove) == (["n"], (node_id("c"),))
 
@@ -183,7 +185,7 @@ def test_failed_rollout_continues_when_resumed_or_when_the_spec_changes() -> Non
 
 
 def test_reverting_the_spec_starts_a_rollback() -> None:
-    half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
+    half = [record_with_image("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
     ctx, _ = roll_out(half, before=rollout(failure=FAILED), image="ccf:7")
     assert planned(ctx) == ["ccf:7"]
     assert ctx.status.rollout is not None
@@ -192,29 +194,29 @@ def test_reverting_the_spec_starts_a_rollback() -> None:
 
 @pytest.mark.parametrize("image", ["ccf:8", "ccf:9"])
 def test_rolled_back_revision_does_not_become_the_previous_revision_of_the_next_rollout(image: str) -> None:
-    half = [made_of("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
+    half = [record_with_image("a", "ccf:8", joined_at=at(0)), *ABC[1:]]
     ctx, _ = roll_out(half, before=rollout(previous=NEW_REVISION, to=OLD_REVISION, rollback=True), image=image)
     assert ctx.status.rollout is not None
     assert (ctx.status.rollout.previous, ctx.status.rollout.rollback) == (OLD_REVISION, False)
 
 
 def test_rollout_completes_when_no_old_node_remains() -> None:
-    new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
+    new = [record_with_image(name, "ccf:8", joined_at=at(0)) for name in "abc"]
     ctx, _ = roll_out(new, before=rollout())
     assert ctx.status.rollout is not None
     assert (phase_of(ctx), ctx.status.rollout.done) == (RolloutPhase.COMPLETE, 3)
 
 
 def test_rollout_is_incomplete_until_the_removal_of_the_last_old_node_commits() -> None:
-    new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abn"]
+    new = [record_with_image(name, "ccf:8", joined_at=at(0)) for name in "abn"]
     configs = (config(*"abcn"), config(*"abn", seqno=21))
-    said = {name: answers(name, configs=configs, primary="a", acks=dict.fromkeys("abcn", 20)) for name in "abcn"}
-    ctx, _ = roll_out([*new, ABC[2]], said, before=rollout())
+    responses = {name: answers(name, configs=configs, primary="a", acks=dict.fromkeys("abcn", 20)) for name in "abcn"}
+    ctx, _ = roll_out([*new, ABC[2]], responses, before=rollout())
     assert phase_of(ctx) is RolloutPhase.REPLACING_NODE
 
 
 def test_remaining_replacement_for_another_reason_starts_a_new_rollout() -> None:
-    new = [made_of(name, "ccf:8", joined_at=at(0)) for name in "abc"]
+    new = [record_with_image(name, "ccf:8", joined_at=at(0)) for name in "abc"]
     ctx, _ = roll_out(new, before=rollout(), replace=["b"])
     assert ctx.status.rollout is not None
     assert ctx.status.rollout.previous.image == "ccf:8", "no failure from now on leads back to what nobody runs"

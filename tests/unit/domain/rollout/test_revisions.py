@@ -7,25 +7,25 @@ import pytest
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.rollout.revisions import inferred_revision, is_to_be_replaced, nodes_to_replace
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
-from unit.domain.given import at, claim, context, made_of, quorum, record, spec, status, view, volume
+from unit.domain.given import at, claim, context, quorum, record, record_with_image, spec, status, view, volume
 
 
 @pytest.mark.parametrize(
     ("node", "wanted", "replaced"),
     [
-        (made_of("a"), {}, False),
-        (made_of("a"), {"image": "ccf:8"}, True),
-        (made_of("a"), {"command": ["/bin/app"]}, True),
-        (made_of("a"), {"logLevel": "Debug"}, True),
-        (made_of("a"), {"nodes": 5}, False),
-        (made_of("a"), {"storage": {"size": "20Gi"}}, False),
-        (made_of("a"), {"pods": {"runtimeClassName": "kata"}}, True),
-        (made_of("a"), {"pods": {"topologySpreadConstraints": [{"topologyKey": "rack"}]}}, False),
-        (made_of("a", revision=None), {"logLevel": "Debug"}, False),
-        (made_of("a", revision=None), {"image": "ccf:8"}, True),
+        (record_with_image("a"), {}, False),
+        (record_with_image("a"), {"image": "ccf:8"}, True),
+        (record_with_image("a"), {"command": ["/bin/app"]}, True),
+        (record_with_image("a"), {"logLevel": "Debug"}, True),
+        (record_with_image("a"), {"nodes": 5}, False),
+        (record_with_image("a"), {"storage": {"size": "20Gi"}}, False),
+        (record_with_image("a"), {"pods": {"runtimeClassName": "kata"}}, True),
+        (record_with_image("a"), {"pods": {"topologySpreadConstraints": [{"topologyKey": "rack"}]}}, False),
+        (record_with_image("a", revision=None), {"logLevel": "Debug"}, False),
+        (record_with_image("a", revision=None), {"image": "ccf:8"}, True),
         (record("a"), {"image": "ccf:8"}, False),
-        (made_of("a"), {"rollout": {"replace": ["a"]}}, True),
-        (made_of("a"), {"rollout": {"replace": ["b"]}}, False),
+        (record_with_image("a"), {"rollout": {"replace": ["a"]}}, True),
+        (record_with_image("a"), {"rollout": {"replace": ["b"]}}, False),
     ],
     ids=str,
 )
@@ -36,14 +36,19 @@ def test_node_is_replaced_when_its_revision_changes_or_on_request(
 
 
 def test_oldest_node_is_replaced_first_and_the_primary_last() -> None:
-    of = [made_of("a"), made_of("b", planned_at=at(9)), made_of("c", planned_at=at(5)), made_of("n", "ccf:8")]
+    of = [
+        record_with_image("a"),
+        record_with_image("b", planned_at=at(9)),
+        record_with_image("c", planned_at=at(5)),
+        record_with_image("n", "ccf:8"),
+    ]
     ctx = context(status(*of), answers=quorum("a", "b", "c", "n"), spec=spec(image="ccf:8"))
     assert [one.name for one in nodes_to_replace(ctx, view(ctx))] == ["c", "b", "a"]
 
 
 def test_missing_revision_is_inferred_from_a_matching_spec_digest() -> None:
-    same = made_of("a", revision=None, spec_digest=pod_spec_digest(spec()))
-    other = made_of("b", revision=None, spec_digest="of another")
+    same = record_with_image("a", revision=None, spec_digest=pod_spec_digest(spec()))
+    other = record_with_image("b", revision=None, spec_digest="of another")
     ctx = context(status(same, other))
     known = [inferred_revision(ctx, one) for one in ctx.status.live_nodes()]
     assert [it.digest if it is not None else None for it in known] == [revision_digest(spec()), None]
@@ -61,7 +66,7 @@ def test_missing_revision_is_inferred_from_a_matching_spec_digest() -> None:
 def test_node_is_replaced_only_if_the_spec_requests_a_different_storage_class(
     made_for: str | None, has: str, wanted: str | None, replaced: bool
 ) -> None:
-    node = made_of("a")
+    node = record_with_image("a")
     known = status(node, volumes=[volume(node.volume, storage_class=made_for or "")])
     claims = {node.volume: claim(node.volume, storage_class=has)}
     assert (

@@ -89,7 +89,7 @@ def network(data, *, members="abc", allowed=(), remembers=True, saved=True, **ch
         settings=revision_settings(before),
     )
     status = given.status(
-        *(given.made_of(name, before.image, **made) for name in members),
+        *(given.record_with_image(name, before.image, **made) for name in members),
         service=given.service(),
         configuration=given.configuration(*members),
         quorum=QuorumStatus(verdict=Verdict.HEALTHY),

@@ -25,15 +25,15 @@ def test_damaged_ledger_makes_a_node_unhealthy_only_if_the_primary_has_an_intact
 
 @pytest.mark.parametrize(("lag", "replaced"), [(0, False), (4, False), (5, True), (9, True)])
 def test_lagging_node_is_not_replaced_while_its_lag_shrinks(lag: int, replaced: bool) -> None:
-    said = quorum("a", "b", "c")
-    consensus, commit = said["a"].consensus, said["a"].commit
+    responses = quorum("a", "b", "c")
+    consensus, commit = responses["a"].consensus, responses["a"].commit
     assert consensus is not None
     assert commit is not None
     acks = {**consensus.acks, node_id("c"): replace(consensus.acks[node_id("c")], seqno=commit.seqno - lag)}
-    said["a"] = replace(said["a"], consensus=replace(consensus, acks=acks))
+    responses["a"] = replace(responses["a"], consensus=replace(consensus, acks=acks))
     slow = record("c", unhealthy=Unhealthy(reason=UnhealthyReason.LAGGING, since=at(-3600), lag=5))
     mark = HighWaterMark(tx_id=commit, service=OLD, seen_at=at(0))
-    ctx = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=said)
+    ctx = context(status(record("a"), record("b"), slow, high_water_mark=mark), answers=responses)
     for judged, health in judge_health(ctx, view(ctx)):
         judged.unhealthy = health
     assert is_unhealthy_for_long(ctx, ctx.status.nodes[2]) is replaced

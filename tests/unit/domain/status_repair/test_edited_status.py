@@ -46,17 +46,17 @@ from unit.domain.given import (
     config,
     configuration,
     decision_to_start,
-    end,
     ended_container,
+    host_record,
     machine,
     node_id,
     observation,
-    on,
     pod,
     quorum,
     record,
     service,
     status,
+    terminated,
     view,
     volume,
 )
@@ -79,14 +79,14 @@ def network(first: NodeRecord, after: float = 0, heard: bool = True, **fields: A
 @pytest.mark.parametrize("evidence", [TerminationEvidence.CONTAINER_TERMINATED, TerminationEvidence.NEVER_STARTED])
 @pytest.mark.parametrize("heard", [True, False])
 def test_recorded_termination_of_a_running_node_is_revoked(evidence: TerminationEvidence, heard: bool) -> None:
-    ctx = network(record("a", ended=end(evidence)), heard=heard)
+    ctx = network(record("a", ended=terminated(evidence)), heard=heard)
     correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is None
     assert [event.reason for event in ctx.status.pending_events] == ["EndTakenBack"]
 
 
 def test_serving_node_recorded_as_terminated_is_neither_released_nor_replaced() -> None:
-    ctx = network(record("a", ended=end(), stop="Gone", released=True))
+    ctx = network(record("a", ended=terminated(), stop="Gone", released=True))
     plan = decide(ctx.observation)
     assert not [effect for effect in plan.effects if isinstance(effect, DeletePod | ReleasePod)]
     assert [node.name for node in plan.status.nodes] == list(KNOWN)
@@ -96,19 +96,19 @@ def test_serving_node_recorded_as_terminated_is_neither_released_nor_replaced() 
 @pytest.mark.parametrize(
     ("there", "of", "taken_back"),
     [
-        (machine(), on(), True),
-        (machine(ready=False), on(), False),
-        (machine(out_of_service=True), on(), False),
-        (machine(boot_id="another"), on(), False),
-        (machine(uid="another"), on(), False),
-        (machine(), on(boot_id=None), False),
+        (machine(), host_record(), True),
+        (machine(ready=False), host_record(), False),
+        (machine(out_of_service=True), host_record(), False),
+        (machine(boot_id="another"), host_record(), False),
+        (machine(uid="another"), host_record(), False),
+        (machine(), host_record(boot_id=None), False),
     ],
     ids=["it reports", "it is silent", "the word stands", "it has booted", "it is another", "not known"],
 )
 def test_termination_is_revoked_if_the_taint_is_gone_and_the_host_has_not_rebooted(
     there: Any, of: Any, taken_back: bool
 ) -> None:
-    gone = record("a", machine=of, ended=end(TerminationEvidence.OUT_OF_SERVICE))
+    gone = record("a", machine=of, ended=terminated(TerminationEvidence.OUT_OF_SERVICE))
     ctx = network(gone, heard=False, machines={"m1": there})
     correct_terminations(ctx)
     assert (ctx.status.nodes[0].ended is None) is taken_back
@@ -124,7 +124,7 @@ def test_termination_is_revoked_if_the_taint_is_gone_and_the_host_has_not_reboot
     ids=["its kubelet says so", "another pod runs", "its kubelet does not say"],
 )
 def test_recorded_termination_is_kept_without_contrary_evidence(ended: Any) -> None:
-    ctx = network(record("a", ended=end()), heard=False, pods={"a": ended})
+    ctx = network(record("a", ended=terminated()), heard=False, pods={"a": ended})
     correct_terminations(ctx)
     assert ctx.status.nodes[0].ended is not None
 
@@ -148,10 +148,10 @@ def test_unjustified_stop_of_a_node_of_the_recovering_service_is_revoked() -> No
 
 
 def test_generation_is_corrected_from_the_pod() -> None:
-    told, untold = record("a", generation=3), record("b", generation=3)
-    correct_from_pod(told, pod("a", generation=1))
+    reported, untold = record("a", generation=3), record("b", generation=3)
+    correct_from_pod(reported, pod("a", generation=1))
     correct_from_pod(untold, pod("b", generation=None))
-    assert (told.generation, untold.generation) == (1, 3)
+    assert (reported.generation, untold.generation) == (1, 3)
 
 
 @pytest.mark.parametrize(
@@ -286,8 +286,8 @@ def test_discarded_configuration_is_rebuilt_from_the_primary() -> None:
 
 def test_configuration_is_kept_until_the_primary_has_committed_in_its_view() -> None:
     configs = (config(*KNOWN),)
-    said = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
-    ctx = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=said)
+    responses = {name: answers(name, configs=configs, primary="a", view=3, commit="2.20") for name in KNOWN}
+    ctx = network(record("a"), 60, configuration=configuration(*KNOWN, seqno=21), answers=responses)
     correct_configuration(ctx, view(ctx))
     assert ctx.status.configuration is not None
 

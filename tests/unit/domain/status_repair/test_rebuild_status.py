@@ -27,7 +27,7 @@ def with_lost_status(recovered: bool = False) -> Observation:
     history = opened()
     if recovered:
         kill(history)
-        history.see_to_the_end()
+        history.run_to_completion()
     history.settle()
     history.lose_status()
     return history.observe()
@@ -45,14 +45,16 @@ def relabelled(observation: Observation, number: int, **labels: str) -> Observat
 
 def silent(observation: Observation, *numbers: int) -> Observation:
     gone = {sorted(observation.pods)[number] for number in numbers}
-    return replace(observation, answers={name: said for name, said in observation.answers.items() if name not in gone})
+    return replace(
+        observation, answers={name: reported for name, reported in observation.answers.items() if name not in gone}
+    )
 
 
 def of_another_service(observation: Observation, number: int) -> Observation:
     name = sorted(observation.pods)[number]
-    said = observation.answers[name]
-    assert said.network is not None
-    another = replace(said, network=replace(said.network, service_key="ab" * 32))
+    reported = observation.answers[name]
+    assert reported.network is not None
+    another = replace(reported, network=replace(reported.network, service_key="ab" * 32))
     return replace(observation, answers={**observation.answers, name: another})
 
 
@@ -84,8 +86,8 @@ def test_previous_certificate_is_restored_even_if_nodes_report_it_late() -> None
     observation = with_lost_status(recovered=True)
     known = decide(observation).status.service.previous_certificate
     assert known is not None
-    untold = {name: replace(said, previous_identity=None) for name, said in observation.answers.items()}
-    awaited = {name: replace(said, awaited=True) for name, said in untold.items()}
+    untold = {name: replace(reported, previous_identity=None) for name, reported in observation.answers.items()}
+    awaited = {name: replace(reported, awaited=True) for name, reported in untold.items()}
     assert decide(replace(observation, answers=awaited)).status.reason == "VolumesFound"
 
     given_up = decide(replace(observation, answers=untold)).status
@@ -129,11 +131,11 @@ def test_status_of_an_unopened_service_is_rebuilt_once_it_opens() -> None:
     assert history.status.reason == "VolumesFound"
     history.ccf.change_status(leader, OPEN)
     history.settle()
-    assert history.is_whole(), (history.status.phase, history.status.message)
+    assert history.is_healthy(), (history.status.phase, history.status.message)
     history.write()
     kill(history)
-    history.see_to_the_end()
-    assert history.is_whole()
+    history.run_to_completion()
+    assert history.is_healthy()
     history.check_nothing_is_lost()
 
 

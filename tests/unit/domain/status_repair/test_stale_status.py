@@ -33,7 +33,6 @@ from unit.domain.given import (
     chosen_node,
     claim,
     configuration,
-    end,
     ended_container,
     machine,
     node_id,
@@ -44,6 +43,7 @@ from unit.domain.given import (
     record,
     service,
     status,
+    terminated,
 )
 
 KNOWN = ("a", "b", "c")
@@ -130,7 +130,7 @@ def staged(observed: Observation, stage: ContainerView) -> Observation:
 def in_an_attempt(*candidates: str, **fields: Any) -> NetworkStatus:
     made = attempt(*map(candidate, candidates), **fields)
     nodes = [record(f"r-{name}", volume=f"v-{name}", generation=1, attempt=1) for name in candidates]
-    return status(*(record(name, ended=end()) for name in KNOWN), *nodes, attempt=made)
+    return status(*(record(name, ended=terminated()) for name in KNOWN), *nodes, attempt=made)
 
 
 def without_a_record(**fields: Any) -> Observation:
@@ -195,7 +195,7 @@ OUTDATED_CASES: dict[str, Observation] = {
     "a configuration of the service before": silent(configuration=OF_NEW),
     "a configuration of no nodes": silent(configuration=configuration()),
     "an attempt whose node is not on record": observation(
-        in_an_attempt("a").model_copy(update={"nodes": [record("a", ended=end())]})
+        in_an_attempt("a").model_copy(update={"nodes": [record("a", ended=terminated())]})
     ),
     "a pod that has ended and wrote the ledger on record": without_a_record(ccf=ended_container(), phase="Failed"),
     "one whose machine is said to be gone": replace(
@@ -368,7 +368,7 @@ HARMLESS_CASES: dict[str, Observation] = {
         observation(
             status(
                 record("a"),
-                record("b", volume="v-a", generation=1, ended=end()),
+                record("b", volume="v-a", generation=1, ended=terminated()),
                 record("c"),
                 configuration=configuration(*KNOWN),
             )

@@ -1518,6 +1518,7 @@ def a_new_node_lags_while_nodes_are_replaced() -> None:
 
 
 ALL: tuple[Scenario, ...] = (
+    operator_crashes_in_every_second_reconcile,
     a_new_node_lags_while_nodes_are_replaced,
     every_claim_is_deleted_in_use_and_two_nodes_die,
     pods_are_deleted_that_hold_ledgers,

@@ -241,7 +241,10 @@ def test_names_are_not_reused_after_the_status_is_lost() -> None:
     world.settle()
     assert world.phase() is Phase.RUNNING
     assert set(world.pods).isdisjoint(pods)
-    assert {name for name in world.claims if name not in claims}.isdisjoint(claims)
+    world.spec = world.spec.model_copy(update={"nodes": 5})
+    world.generation += 1
+    world.settle()
+    assert len(set(world.claims) - claims) == 2, "each additional node gets a PVC with a new name"
 
 
 @pytest.mark.parametrize("action", [Action.ADOPT, Action.IGNORE])

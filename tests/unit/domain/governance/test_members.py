@@ -274,12 +274,14 @@ def test_proposal_accepted_between_two_queries_is_not_reported_as_missing() -> N
 @pytest.mark.parametrize(
     "of",
     [
-        status(record("a"), record("b"), phase=Phase.RUNNING),
+        status(record("a"), record("b"), phase=Phase.RUNNING, service=ServiceStatus(public_key=KEY, opened_at=at(0))),
         recovering(AttemptPhase.JOINING),
     ],
 )
 def test_governance_status_is_cleared_when_no_member_action_is_pending(of: NetworkStatus) -> None:
     before = next_governance(unopened(), governance=ALL)
+    assert before is not None
+    assert before.service == KEY, "the status of another service would be cleared in any case"
     assert next_governance(of.model_copy(update={"governance": before}), governance=ALL) is None
 
 

@@ -27,7 +27,6 @@ from ccf_operator.domain.steps.records import update_records
 from ccf_operator.model import labels
 from unit.domain.given import (
     NEW,
-    UID,
     answers,
     at,
     attempt,
@@ -537,5 +536,3 @@ def test_pvcs_are_identified_by_uid() -> None:
     assert context(of).claim("v-a") is not None
     assert context(of, claims={"v-a": claim("v-a", uid="another")}).claim("v-a") is None
     assert context(of, claims={}).claim("v-a") is None
-    assert UID.startswith("0f1e2"), "the names above hold its first five characters"
-    assert host_record().uid == "uid-m1"

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult, Timeline
-from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
+from ccf_operator.api.node_status import Command, NodeRecord, StopReason
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -240,8 +240,7 @@ def test_nodes_of_the_lost_service_without_a_candidate_volume_are_stopped() -> N
     ctx = fenced(bystander, answers=survivor_answers("j"))
     node = ctx.status.node("j")
     assert node is not None
-    assert node.stop is not None
-    assert TerminationEvidence.NEVER_STARTED.value == "NeverStarted"
+    assert node.stop == "Fenced"
 
 
 def test_scheduled_retry_is_cancelled_when_the_pvc_disappears() -> None:

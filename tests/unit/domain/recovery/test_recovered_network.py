@@ -45,7 +45,6 @@ from unit.domain.given import (
     status,
     terminated,
     view,
-    volume,
 )
 
 CHOSEN = chosen_node("r-a", service_certificate=f"PEM {NEW}")
@@ -291,10 +290,11 @@ def test_terminated_joiner_is_replaced_after_a_backoff() -> None:
     second = context(first.status, answers=recovering_answers("r-a", "j2"), after=106)
     reconcile_recovered_network(second, view(second), LOST)
     assert len(new_joiners(second)) == 1
-    second.status.join_failures = JoinFailures(count=6, last_at=at(100))
-    third = context(first.status.model_copy(update={"join_failures": second.status.join_failures}), after=200)
-    reconcile_recovered_network(third, view(third), LOST)
-    assert not new_joiners(third)
+    failed_often = first.status.model_copy(update={"join_failures": JoinFailures(count=6, last_at=at(100))})
+    for after, expected in ((259, 0), (260, 1)):  # Six failures give a backoff of 160 seconds.
+        later = context(failed_often, answers=recovering_answers("r-a", "j2"), after=after)
+        reconcile_recovered_network(later, view(later), LOST)
+        assert len(new_joiners(later)) == expected
 
 
 def test_remaining_nodes_of_the_old_service_are_stopped() -> None:
@@ -576,5 +576,6 @@ def test_terminated_joiners_without_a_known_id_do_not_count_as_survivors() -> No
 
 def test_attempt_is_superseded_if_the_host_of_the_winner_is_out_of_service() -> None:
     gone: Ended = terminated(TerminationEvidence.OUT_OF_SERVICE)
-    assert last_result(reconcile(winner(ended=gone))) is AttemptResult.SUPERSEDED
-    assert volume("v-a").lineage == [0]
+    ctx = reconcile(winner(ended=gone))
+    assert last_result(ctx) is AttemptResult.SUPERSEDED
+    assert ctx.status.volume("v-a").lineage == [0], "the winner's generation is not added"

@@ -312,9 +312,10 @@ async def test_an_opening_with_another_action_is_refused_and_can_be_withdrawn(me
         proposal = await client.propose(members.sandbox.members[1], [opening, gov_api.trigger_snapshot()])
     assert await members.attempt("alice", f"open {KNOWN}") == Exit.UNSAFE
     assert members.failed() == ["Proposals"]
-    for options in (KNOWN, f"{KNOWN} --accept-failed-check Proposals"):
-        assert await members.attempt("alice", f"vote {proposal.proposal_id} yes {options}") == Exit.UNSAFE
-        assert "combines the opening with another action" in " ".join(members.err.split())
+    vote = f"vote {proposal.proposal_id} yes {KNOWN}"
+    assert await members.attempt("alice", vote) == Exit.UNSAFE
+    assert "combines the opening with another action" in " ".join(members.err.split())
+    assert await members.attempt("alice", f"{vote} --accept-failed-check Proposals") == 0
 
     # With cluster access and no --witness, this check is only a warning.
     async with open_url_session(Target(Kubectl(), None, members.url), Knowledge(witnessed)) as session:

@@ -53,11 +53,11 @@ def opening_problem(actions: Sequence[Action], key: str, previous: str | None) -
         return OpeningProblem.OTHER_SERVICE
     if previous is None:
         return None
+    if any(key_in(_argument(one, _PREVIOUS)) != previous for one in openings):
+        return OpeningProblem.OTHER_PREVIOUS
     action, *others = actions
     if others:
         return OpeningProblem.OTHER_ACTION
-    if key_in(_argument(action, _PREVIOUS)) != previous:
-        return OpeningProblem.OTHER_PREVIOUS
     if action.keys() - {"name", "args"} or action["args"].keys() - {_NEXT, _PREVIOUS}:
         return OpeningProblem.OTHER_ARGUMENT
     return None

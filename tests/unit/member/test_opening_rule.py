@@ -11,8 +11,10 @@ from ccf_operator.ccf.governance.actions import add_snp_host_data, transition_se
 from ccf_operator.ccf.governance.messages import MessageType
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_check import proposal_problem
+from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.member.checks import check_proposals
+from ccf_operator.member.findings import CheckName
 from unit.member.views import identity, opening, proposal, view, witnessed
 
 NEW, OLD = identity("new"), identity("old")
@@ -57,13 +59,23 @@ def test_opening_of_a_new_service_only_has_to_name_that_service(actions, is_safe
     assert (not proposal_problem(actions, Expected(NEW.certificate, NEW.key), ())) == is_safe
 
 
+@pytest.mark.parametrize(
+    ("action", "is_supported"), [(opening(), True), (opening("fork", "old"), False), (opening("new", "foreign"), False)]
+)
+def test_member_can_accept_another_action_but_not_a_wrong_identity(action, is_supported):
+    known = Knowledge(accepted=frozenset({CheckName.PROPOSALS}))
+    assert (not proposal_problem([SET_USER, action], RECOVERED, (), known)) == is_supported
+
+
 def test_recovered_service_that_hides_its_predecessor_is_not_treated_as_new():
     assert check_proposals(view(previous=None, proposals=(proposal(SET_USER, FIRST),)), witnessed()).result == "Failed"
 
 
 async def test_plugin_proposes_its_own_opening_when_an_equivalent_proposal_is_unsafe(monkeypatch):
     monkeypatch.setattr(proposal_messages, "proposals", AsyncMock(return_value=[proposal(*UNSAFE["opens twice"])]))
-    access = Mock(node_names={}, proposal_problem=lambda actions, expected: proposal_problem(actions, expected, ()))
-    session = SimpleNamespace(access=access, expected=RECOVERED, now=lambda: 0, find=AsyncMock(return_value=None))
+    access = Mock(node_names={}, proposal_problem=lambda actions, expected, _: proposal_problem(actions, expected, ()))
+    session = SimpleNamespace(
+        access=access, expected=RECOVERED, known=Knowledge(), now=lambda: 0, find=AsyncMock(return_value=None)
+    )
     signing = await proposal_messages.propose_or_vote(session, [opening()], "alice")
     assert signing.request.type is MessageType.PROPOSAL

@@ -100,8 +100,8 @@ class ClusterAccess:
     def require_viable_joiners(self, actions: Sequence[Action]) -> None:
         proposal_check.require_viable_joiners(self.network, actions, self.repeated)
 
-    def proposal_problem(self, actions: Sequence[Action], expected: Expected) -> str:
-        return proposal_check.proposal_problem(actions, expected, self.node_names)
+    def proposal_problem(self, actions: Sequence[Action], expected: Expected, known: Knowledge) -> str:
+        return proposal_check.proposal_problem(actions, expected, self.node_names, known)
 
     def reported_shares(self, service_key: str) -> SharesStatus | None:
         written = self.network.status.governance

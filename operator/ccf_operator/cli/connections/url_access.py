@@ -88,8 +88,8 @@ class UrlAccess:
     def require_viable_joiners(self, actions: Sequence[Action]) -> None:
         """Do nothing, because only the status shows whether a pending node is still running."""
 
-    def proposal_problem(self, actions: Sequence[Action], expected: Expected) -> str:
-        if problem := opening_problem(actions, expected):
+    def proposal_problem(self, actions: Sequence[Action], expected: Expected, known: Knowledge) -> str:
+        if problem := opening_problem(actions, expected, known):
             return problem
         if (node := foreign_node(actions, self.target.trust)) is not None:
             return (

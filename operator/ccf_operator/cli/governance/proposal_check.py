@@ -14,9 +14,11 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.arguments.repeated_options import NO_OPTIONS, RepeatedOptions
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objections
 from ccf_operator.member import proposal_checks
+from ccf_operator.member.findings import CheckName
 from ccf_operator.member.proposal_checks import OpeningProblem
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.identity import shorten
@@ -40,13 +42,15 @@ _TEMPORARY = frozenset(
 )
 
 
-def proposal_problem(actions: Iterable[Action], expected: Expected, nodes: Container[str]) -> str:
+def proposal_problem(
+    actions: Iterable[Action], expected: Expected, nodes: Container[str], known: Knowledge = NOTHING
+) -> str:
     """Return why members must not vote for these actions, or an empty string if they are safe.
 
     `nodes` contains the IDs of the nodes that the operator created.
     """
     listed = list(actions)
-    if problem := opening_problem(listed, expected):
+    if problem := opening_problem(listed, expected, known):
         return problem
     if (node := foreign_node(listed, nodes)) is not None:
         return f"The proposal trusts node {shorten(node)}, which the operator does not know."
@@ -69,12 +73,16 @@ def arguments_of(action: Action) -> Mapping[str, Any]:
     return args if isinstance(args, dict) else {}
 
 
-def opening_problem(actions: Sequence[Action], expected: Expected) -> str:
+def opening_problem(actions: Sequence[Action], expected: Expected, known: Knowledge = NOTHING) -> str:
     """Return why the actions would open a service unsafely, or an empty string if they would not."""
     problem = proposal_checks.opening_problem(actions, expected.key, expected.recovered_from)
     if problem is OpeningProblem.OTHER_SERVICE:
         return "The proposal opens a fork instead of the service that the operator selected."
-    return "" if problem in (None, OpeningProblem.NO_OPENING) else f"The proposal {problem} for this recovery."
+    if problem is OpeningProblem.OTHER_PREVIOUS:
+        return "The proposal names the wrong previous service for this recovery."
+    if problem in (None, OpeningProblem.NO_OPENING) or CheckName.PROPOSALS in known.accepted:
+        return ""
+    return f"The proposal {problem}. Supporting it requires --accept-failed-check {CheckName.PROPOSALS}."
 
 
 def require_viable_joiners(network: Network, actions: Iterable[Action], repeated: RepeatedOptions = NO_OPTIONS) -> None:

@@ -167,7 +167,7 @@ async def _opening(session: Session) -> Action:
 def propose_actions(session: Session, actions: Sequence[Action]) -> SigningRequest:
     """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node."""
     _check_preconditions(session, actions)
-    if problem := session.access.proposal_problem(actions, session.expected):
+    if problem := session.access.proposal_problem(actions, session.expected, session.known):
         right = (
             "Do not submit this proposal. Use the commands that propose what the operator expects:\n"
             f"  {session.access.command('open')}\n  {session.access.command('trust')}"
@@ -203,7 +203,7 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
         )
     if source != messages.NO:
         _check_preconditions(session, one.actions)
-    problem = session.access.proposal_problem(one.actions, session.expected)
+    problem = session.access.proposal_problem(one.actions, session.expected, session.known)
     if problem and source != messages.NO:
         raise Failure(
             Exit.UNSAFE,
@@ -245,7 +245,7 @@ def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
     check fails.
     """
     _check_preconditions(session, actions)
-    if problem := session.access.proposal_problem(actions, session.expected):
+    if problem := session.access.proposal_problem(actions, session.expected, session.known):
         raise Failure(
             Exit.UNSAFE,
             problem,

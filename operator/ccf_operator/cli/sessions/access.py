@@ -15,6 +15,7 @@ from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.cli.errors import Failure
+from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.txid import TxID
@@ -61,7 +62,7 @@ class Access(Protocol):
     def require_viable_joiners(self, actions: Sequence[Action]) -> None:
         """Raise Failure if the actions trust a node that is known to be unable to join."""
 
-    def proposal_problem(self, actions: Sequence[Action], expected: Expected) -> str:
+    def proposal_problem(self, actions: Sequence[Action], expected: Expected, known: Knowledge) -> str:
         """Return why the member must not support these actions, or an empty string."""
 
     def reported_shares(self, service_key: str) -> SharesStatus | None:

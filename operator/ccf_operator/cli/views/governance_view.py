@@ -91,7 +91,7 @@ def proposal_section(ballots: Ballots, people: Sequence[ConsortiumMember], sessi
     one = ballots.proposal
     known = {person.member_id: person.name for person in people} | dict(session.access.node_names)
     lines: list[RenderableType] = [marked("-", line) for line in describe_actions(one.actions, known)]
-    if problem := session.access.proposal_problem(one.actions, session.expected):
+    if problem := session.access.proposal_problem(one.actions, session.expected, session.known):
         lines.append(marked("✗", Text(problem, style="bad"), "bad"))
     state = [
         f"Proposed by {known.get(one.proposer, one.proposer[:8])}",

@@ -28,7 +28,7 @@ def _ignore_local_constants() -> None:
 
 
 def pytest_collection_finish() -> None:
-    """Spend less time looking for garbage: what is imported and collected stays, and a pass leaves few cycles."""
+    """Reduce garbage collection. Modules and collected tests stay alive, and a reconcile creates few cycles."""
     gc.freeze()
     gc.set_threshold(50_000)
 

@@ -15,7 +15,7 @@ def installed(program: str, *packages: str) -> str:
 
     Skips the test if they are missing and cannot be installed.
     """
-    if not _are_there(packages):
+    if not _are_installed(packages):
         _install(packages)
     found = shutil.which(program)
     assert found is not None, f"{program} is not in {packages}"
@@ -39,7 +39,7 @@ def unpacked(directory: Path, *packages: str) -> Path:
     return directory
 
 
-def _are_there(packages: tuple[str, ...]) -> bool:
+def _are_installed(packages: tuple[str, ...]) -> bool:
     if shutil.which("dpkg-query") is None:
         return False
     asked = subprocess.run(

@@ -42,7 +42,7 @@ def built(name: str, package: str = ".", tags: str = "") -> Path:
     return program
 
 
-def judge(program: Path, of: dict[str, Any], *arguments: str) -> Any:
+def evaluate(program: Path, of: dict[str, Any], *arguments: str) -> Any:
     """Pass one object to a program as JSON, and return the program's result for it."""
     said = subprocess.run([str(program), *arguments], input=json.dumps([of]), text=True, capture_output=True)
     assert said.returncode == 0, said.stderr

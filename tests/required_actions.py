@@ -8,7 +8,7 @@ Status = dict[str, Any]
 
 
 def required(status: Status, field: str = "kind") -> Any:
-    """Return a field of the required action, or None if nobody has to act."""
+    """Return a field of the required action, or None if no action is required."""
     return (status.get("requiredAction") or {}).get(field)
 
 

@@ -129,7 +129,7 @@ class AgentGroup:
         except TimeoutError:
             raise AssertionError([one.status() for one in waiting]) from None
 
-    async def pass_the_vote(self, *only: Member) -> None:
+    async def poll_until_accepted(self, *only: Member) -> None:
         """Poll the agents until the target has accepted the opening, and stop before any of them sees that."""
 
         async def poll() -> bool:

@@ -24,7 +24,7 @@ _BASE64 = re.compile(r"[A-Za-z0-9+/]{40,}={0,2}")
 
 
 @dataclass(frozen=True)
-class Question:
+class RecordedRequest:
     """A request, with its node and its moment in the scenario. `nth` distinguishes repeated requests."""
 
     moment: str
@@ -80,22 +80,22 @@ def normal_path(path: str) -> str:
     return _ID.sub("<id>", path)
 
 
-class Counted:
+class RequestCounter:
     """Numbers repeated requests."""
 
     def __init__(self) -> None:
-        self._seen: Counter[Question] = Counter()
+        self._seen: Counter[RecordedRequest] = Counter()
 
-    def question(self, moment: str, node: str, interface: str, method: str, path: str) -> Question:
-        plain = Question(moment, node, interface, method, normal_path(path))
+    def question(self, moment: str, node: str, interface: str, method: str, path: str) -> RecordedRequest:
+        plain = RecordedRequest(moment, node, interface, method, normal_path(path))
         self._seen[plain] += 1
-        return Question(moment, node, interface, method, plain.path, self._seen[plain] - 1)
+        return RecordedRequest(moment, node, interface, method, plain.path, self._seen[plain] - 1)
 
 
-def load(version: str) -> dict[Question, Answer]:
+def load(version: str) -> dict[RecordedRequest, Answer]:
     recorded = {}
     for name in FILES[version]:
-        counted = Counted()
+        counted = RequestCounter()
         for one in json.loads((FIXTURES / name).read_text()):
             interface = "service" if one["interface"].startswith("service") else "node"
             question = counted.question(one["moment"], one["node"], interface, one["method"], one["path"])
@@ -114,6 +114,6 @@ def _tls_failure(text: str) -> str:
     return "end of file in the handshake" if any(words in text for words in ends) else text
 
 
-def of_failure(error: Exception) -> Answer:
+def answer_from_error(error: Exception) -> Answer:
     """Return the Answer that represents a client exception."""
     return Answer(None, None, None, _tls_failure(f"{error!r} {error.__cause__!r}"))

@@ -57,9 +57,9 @@ class RunningNode:
         """Suspend the node's timed signatures during the block, so that new entries stay uncommitted."""
         consensus = self.node.consensus
         assert consensus is not None
-        consensus.put_off_signatures()
+        consensus.suspend_signatures()
         yield
-        consensus.sign_again()
+        consensus.resume_signatures()
 
     async def ask(self, path: str, *, interface: str = "operator", method: str = "GET", **more: Any) -> httpx.Response:
         """Send one request on a new connection. Raises httpx.TransportError."""

@@ -15,7 +15,7 @@ import httpx
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action, Message
 from ccf_operator.ccf.versions import GOVERNANCE_API
-from contract.recordings import Answer, Counted, Question, load, of_failure
+from contract.recordings import Answer, RecordedRequest, RequestCounter, answer_from_error, load
 from contract.sandbox import RunningNode, Sandbox, until
 from members import GeneratedMember, generate_member
 from simulator.versions import Build
@@ -30,17 +30,17 @@ class Scenario:
     def __init__(self, root: Path, version: str) -> None:
         self.members: Sequence[GeneratedMember] = [generate_member(f"member{number}") for number in range(3)]
         self.sandbox = Sandbox(root, self.members, election_timeout=3.0, signature_delay=0.5, build=Build.of(version))
-        self.answers: dict[Question, Answer] = {}
-        self._counted = Counted()
+        self.answers: dict[RecordedRequest, Answer] = {}
+        self._counted = RequestCounter()
         self._asked = load(version)
 
     async def run(self) -> None:
         try:
-            await self._live()
+            await self._run_first_service()
         finally:
             await self.sandbox.close()
 
-    async def _live(self) -> None:
+    async def _run_first_service(self) -> None:
         primary = await self.sandbox.start("n0")
         await self.sandbox.serving(primary)
         await self._ask_all("service Opening, one node", start=primary)
@@ -49,41 +49,41 @@ class Scenario:
         third = await self.sandbox.join("n2", primary)
         for one in (backup, third):
             await self.sandbox.serving(one)
-        await self._quiet(primary, backup, third)
+        await self._wait_for_commit(primary, backup, third)
         await self._ask_all("service Opening, three nodes", primary=primary, backup=backup)
 
         await self._acknowledge(primary)
         certificate = await primary.service_certificate()
-        await self._pass("service Opening", primary, gov_api.transition_service_to_open(certificate))
+        await self._pass_proposal("service Opening", primary, gov_api.transition_service_to_open(certificate))
         await self._open_everywhere(primary, backup, third)
-        await self._quiet(primary, backup, third)
+        await self._wait_for_commit(primary, backup, third)
         await self._ask_all("service Open, three nodes", primary=primary, backup=backup)
 
         joiner = await self.sandbox.join("n3", primary)
         await until(lambda: self._pending_at(primary, joiner))
-        await self._quiet(primary, backup, third)
+        await self._wait_for_commit(primary, backup, third)
         await self._ask_all("node joined an Open service, not yet trusted", joiner=joiner, primary=primary)
 
         trust = gov_api.transition_node_to_trusted(joiner.node.node_id, gov_api.certificate_time(time.time()))
-        await self._pass("trust a pending node", primary, trust)
+        await self._pass_proposal("trust a pending node", primary, trust)
         await self.sandbox.serving(joiner)
-        await self._quiet(primary, backup, third, joiner)
+        await self._wait_for_commit(primary, backup, third, joiner)
         await self._ask_all("four nodes trusted", primary=primary)
 
-        await self._err(primary)
+        await self._send_invalid_requests(primary)
 
-        await self._pass("remove a node", primary, gov_api.remove_node(joiner.node.node_id))
+        await self._pass_proposal("remove a node", primary, gov_api.remove_node(joiner.node.node_id))
         with primary.without_signatures():
-            await until(lambda: self._marked(primary, joiner))
+            await until(lambda: self._removal_is_committed(primary, joiner))
             await self._ask_all("node removal just accepted", primary=primary)
-        await until(lambda: self._silent(joiner))
+        await until(lambda: self._is_fully_retired(joiner))
         primary, backup, third = await self._settled([primary, backup, third])
         await self._ask_all("six seconds after the removal", retired=joiner, primary=primary)
         await joiner.node.stop()
         path = f"/node/network/nodes/{joiner.node.node_id}"
         await self._ask("delete the retired node's record", "primary", primary, "service", "DELETE", path)
 
-        await self._quiet(primary, backup)
+        await self._wait_for_commit(primary, backup)
         third.node.kill()
         await self._ask_all("one of three nodes killed", primary=primary, backup=backup)
         backup.node.kill()
@@ -101,7 +101,7 @@ class Scenario:
         for name, (role, old) in zip(("r0", "r2"), roles.items(), strict=True):
             one = await self.sandbox.recover(name, previous, ledger=old.ledger, ledger_signatures={"delay": "2s"})
             recovered.append(one)
-            await until(partial(self._is, one, "PartOfPublicNetwork"))
+            await until(partial(self._has_state, one, "PartOfPublicNetwork"))
             await self._ask_all("recover node has read its public ledger", **{role: one})
         winner, loser = recovered
         loser.node.kill()
@@ -109,14 +109,14 @@ class Scenario:
         joiner = await self.sandbox.join("j0", winner)
         await self.sandbox.serving(joiner)
         await until(lambda: self._has_removable(winner, 3))
-        await self._quiet(winner, joiner)
+        await self._wait_for_commit(winner, joiner)
         await self._ask_all("a node joined the recovering service", recovered=winner, joiner=joiner)
         certificate = await winner.service_certificate()
         bare = self._proposal(gov_api.transition_service_to_open(certificate))
         await self._post("open without the previous identity", "primary", winner, bare)
         accept = gov_api.transition_service_to_open(certificate, previous)
-        await self._pass("accept the recovery", winner, accept)
-        await self._quiet(winner, joiner)
+        await self._pass_proposal("accept the recovery", winner, accept)
+        await self._wait_for_commit(winner, joiner)
         moment = "recovery accepted"
         await self._ask_all(moment, recovered=winner, joiner=joiner)
         path = f"/gov/recovery/encrypted-shares/{self.members[0].member_id}?api-version={GOVERNANCE_API}"
@@ -125,7 +125,7 @@ class Scenario:
         message = gov_api.recovery_share(self.members[0], sealed, created_at=int(time.time()))
         await self._post(moment, "primary", winner, message)
         await self._open_everywhere(winner, joiner)
-        await self._quiet(winner, joiner)
+        await self._wait_for_commit(winner, joiner)
         await self._ask_all("recovery complete", recovered=winner, joiner=joiner)
 
     # Requests.
@@ -158,7 +158,7 @@ class Scenario:
         try:
             response = await node.ask(path, interface=_INTERFACES[interface], method=method, **more)
         except httpx.TransportError as error:
-            self.answers[question] = of_failure(error)
+            self.answers[question] = answer_from_error(error)
             return httpx.Response(599)
         recorded = self._asked.get(question)
         headers = {key: response.headers[key] for key in _KEPT_HEADERS if key in response.headers}
@@ -187,7 +187,7 @@ class Scenario:
             digest = (await self._post(moment, "primary", node, update)).json()["stateDigest"]
             await self._post(moment, "primary", node, gov_api.acknowledgement(member, digest, created_at=now))
 
-    async def _pass(self, moment: str, node: RunningNode, action: Action) -> None:
+    async def _pass_proposal(self, moment: str, node: RunningNode, action: Action) -> None:
         """Submit a proposal and two ballots, read the proposal, and wait for the commit."""
         created = (await self._post(moment, "primary", node, self._proposal(action))).json()
         proposal = created["proposalId"]
@@ -199,7 +199,7 @@ class Scenario:
         txid = answered.headers["x-ms-ccf-transaction-id"]
         await until(lambda: self._committed(node, txid))
 
-    async def _err(self, node: RunningNode) -> None:
+    async def _send_invalid_requests(self, node: RunningNode) -> None:
         stranger = generate_member("stranger")
         chunk = [gov_api.trigger_ledger_chunk()]
         unknown: Action = {"name": "no_such_action", "args": {}}
@@ -210,7 +210,7 @@ class Scenario:
 
     # Waiting.
 
-    async def _quiet(self, first: RunningNode, *others: RunningNode) -> None:
+    async def _wait_for_commit(self, first: RunningNode, *others: RunningNode) -> None:
         """Wait until everything is signed and committed on all these nodes."""
 
         async def quiet() -> bool:
@@ -253,7 +253,7 @@ class Scenario:
     async def _answers(self, node: RunningNode, path: str, status: int) -> bool:
         return await node.status(path) == status
 
-    async def _is(self, node: RunningNode, state: str) -> bool:
+    async def _has_state(self, node: RunningNode, state: str) -> bool:
         return await node.state() == state
 
     async def _committed(self, node: RunningNode, txid: str) -> bool:
@@ -263,12 +263,12 @@ class Scenario:
         rows = (await primary.get("/node/network/nodes?status=Pending"))["nodes"]
         return [one["node_id"] for one in rows] == [joiner.node.node_id] and await joiner.state() == "Pending"
 
-    async def _marked(self, primary: RunningNode, joiner: RunningNode) -> bool:
+    async def _removal_is_committed(self, primary: RunningNode, joiner: RunningNode) -> bool:
         """Return whether the removal is committed. The caller keeps the `retired_committed` mark uncommitted."""
         configs = (await primary.get("/node/consensus"))["details"]["configs"]
         return len(configs) == 1 and joiner.node.node_id not in configs[0]["nodes"]
 
-    async def _silent(self, node: RunningNode) -> bool:
+    async def _is_fully_retired(self, node: RunningNode) -> bool:
         details = (await node.get("/node/consensus"))["details"]
         return bool(details.get("retirement_phase") == "RetiredCommitted" and details["primary_id"] is None)
 

@@ -61,7 +61,7 @@ async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Pa
     return made
 
 
-def give_snapshots(sandbox: Sandbox, name: str, *files: Path) -> None:
+def copy_snapshots_to(sandbox: Sandbox, name: str, *files: Path) -> None:
     """Copy snapshots to a node that has not started yet."""
     directory = sandbox.root / name / "snapshots"
     directory.mkdir(parents=True)

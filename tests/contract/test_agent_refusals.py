@@ -119,7 +119,7 @@ async def test_second_fork_is_refused_until_the_fork_that_got_the_votes_is_down(
     await agents.start(old)
     await kill(old)
     first = await agents.offer_recovery("first", old.ledger)
-    await agents.pass_the_vote(*(voters := tuple(agents.members[:2])))
+    await agents.poll_until_accepted(*(voters := tuple(agents.members[:2])))
     agents.policy["otherUrls"] = [url_of(first)]
     await agents.restart()
     await agents.offer_recovery("second", old.ledger)
@@ -134,7 +134,7 @@ async def test_agents_continue_if_a_successor_dies_between_the_vote_and_the_firs
     await kill(old)
     first = await agents.offer_recovery("first", old.ledger)
     key = await key_of(first)
-    await agents.pass_the_vote(*(voters := agents.members[:2]))
+    await agents.poll_until_accepted(*(voters := agents.members[:2]))
     assert await service_status(first) == "WaitingForRecoveryShares"
     assert [stages(one)[key] for one in voters] == ["Voted"] * 2
 

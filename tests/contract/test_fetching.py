@@ -33,7 +33,7 @@ from contract.versions import DEV5, LATEST, LTS, interfaces
 from members import generate_member
 from simulator import file_serving
 from simulator.versions import Build
-from unit.stage.transfers import Carried
+from unit.stage.transfers import VolumeTransfer
 from unit.stage.volumes import names, plan, plan_json, silent
 
 
@@ -85,7 +85,7 @@ class Service:
 
     def send(self, request: HistoryRequest, generation: Path) -> bool:
         self.sender_requests.append(request)
-        return Carried(self.root / "source")(request, generation)
+        return VolumeTransfer(self.root / "source")(request, generation)
 
     async def staged(self, volume: Path, joiner: StagePlan) -> int | None:
         await asyncio.to_thread(volume.mkdir, exist_ok=True)

@@ -50,8 +50,8 @@ async def test_extracted_failure_message_ends_with_the_ledger_write_error(
 
 
 def test_small_file_write_on_a_full_disk_aborts_the_node_since_7_0_5() -> None:
-    with files.dumping(Path("node.pid"), "1", Build.of("7.0.4")):
+    with files.handling_write_errors(Path("node.pid"), "1", Build.of("7.0.4")):
         raise FULL
-    with pytest.raises(NodeExit) as ended, files.dumping(Path("node.pid"), "1", Build.of("7.0.5")):
+    with pytest.raises(NodeExit) as ended, files.handling_write_errors(Path("node.pid"), "1", Build.of("7.0.5")):
         raise FULL
     assert suggests_full_disk(failure_in(ended.value.stderr))

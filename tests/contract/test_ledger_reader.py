@@ -36,7 +36,7 @@ def verified(reader: Path, ledger: Path) -> tuple[bool, str]:
     return read.returncode == 0, until[1]
 
 
-def surveyed(ledger: Path) -> tuple[bool, str]:
+def surveyed_files(ledger: Path) -> tuple[bool, str]:
     found = survey([ledger])
     return found.sound, str(found.last_signed)
 
@@ -46,7 +46,7 @@ def surveyed(ledger: Path) -> tuple[bool, str]:
 )
 def test_survey_agrees_with_the_ccf_reader_on_real_ledgers(reader: Path, name: str) -> None:
     ledger = FIXTURES / "ledgers" / name / "ledger"
-    assert surveyed(ledger) == verified(reader, ledger)
+    assert surveyed_files(ledger) == verified(reader, ledger)
 
 
 @pytest.mark.parametrize("mode", SignMode)
@@ -57,12 +57,12 @@ def test_both_readers_verify_each_sign_mode_before_and_after_a_recovery(
     first.create()
     first.sign()
     first.open()
-    first.business(3)
+    first.write_transactions(3)
     first.sign(end_chunk=True)
-    first.business(3)
+    first.write_transactions(3)
     first.sign()
     first.close()
-    assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (True, "2.11")
+    assert surveyed_files(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (True, "2.11")
 
     second = WrittenService(tmp_path / "ledger", sign_mode=mode)
     second.store.secrets = first.store.secrets
@@ -72,7 +72,7 @@ def test_both_readers_verify_each_sign_mode_before_and_after_a_recovery(
     second.open(first.signer.service_key.public_key())
     second.sign()
     second.close()
-    assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (True, "4.16")
+    assert surveyed_files(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (True, "4.16")
 
 
 def test_both_readers_reject_a_cose_only_signature_from_another_service(reader: Path, tmp_path: Path) -> None:
@@ -83,7 +83,7 @@ def test_both_readers_reject_a_cose_only_signature_from_another_service(reader: 
     service.signer = service.signer._replace(service_key=stranger.signer.service_key)
     service.sign()
     service.close()
-    assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (False, "2.2")
+    assert surveyed_files(tmp_path / "ledger") == verified(reader, tmp_path / "ledger") == (False, "2.2")
 
 
 @pytest.mark.parametrize("forgery", [None, *FORGERIES])
@@ -91,12 +91,12 @@ def test_survey_agrees_with_the_ccf_reader_on_signatures_without_certificates(
     reader: Path, tmp_path: Path, forgery: str | None
 ) -> None:
     write_old_ledger(tmp_path / "ledger", forgery)
-    assert surveyed(tmp_path / "ledger") == verified(reader, tmp_path / "ledger")
+    assert surveyed_files(tmp_path / "ledger") == verified(reader, tmp_path / "ledger")
 
 
 @needs_eol_ledger
 def test_survey_agrees_with_the_ccf_reader_on_a_ledger_from_an_early_release(reader: Path) -> None:
-    assert surveyed(EOL_LEDGER) == verified(reader, EOL_LEDGER)
+    assert surveyed_files(EOL_LEDGER) == verified(reader, EOL_LEDGER)
 
 
 def test_ccf_reader_verifies_a_ledger_restored_from_a_backup(reader: Path, tmp_path: Path) -> None:

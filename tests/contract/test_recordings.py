@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from contract.recordings import FILES, Answer, Question, load
+from contract.recordings import FILES, Answer, RecordedRequest, load
 from contract.scenario import Scenario
 
 RECORDED = {version: load(version) for version in FILES}
-Simulated = Mapping[Question, Answer]
+Simulated = Mapping[RecordedRequest, Answer]
 
 # A joiner that started from a snapshot responds from it before it has replicated anything. The simulated scenario does
 # not use snapshots.
@@ -46,7 +46,7 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simul
     ],
 )
 def test_simulated_response_has_the_shape_of_the_recorded_response(
-    version: str, question: Question, simulated: Callable[[str], Simulated]
+    version: str, question: RecordedRequest, simulated: Callable[[str], Simulated]
 ) -> None:
     assert simulated(version)[question].shape() == RECORDED[version][question].shape()
 

@@ -27,7 +27,7 @@ from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_spec import Platform
 from ccf_operator.render.pod import pod
 from contract.virtual_nodes import execute, generate, lifetime, send_signal
-from go_programs import built, judge
+from go_programs import build_program, evaluate
 from unit.render.orders import INPUTS, PLATFORM, confidential, order_of, spec
 
 PLAIN = {"image": f"registry.example/app@sha256:{'a' * 64}", "ccfVersion": "7.0.24"}
@@ -73,7 +73,7 @@ class Network:
 
     def decide(self, requests):
         """Return hcsshim's decision on each request to a new VM."""
-        return judge(built("hcsshim", tags="rego"), {"policy": self.policy, "requests": requests})
+        return evaluate(build_program("hcsshim", tags="rego"), {"policy": self.policy, "requests": requests})
 
     def errors(self, requests):
         """Return the reasons for the first denial, or None if hcsshim allows all requests."""

@@ -14,7 +14,7 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
-from contract.services import EVERY_50, another_snapshot, give_snapshots, newest_snapshot, open_service, write
+from contract.services import EVERY_50, another_snapshot, copy_snapshots_to, newest_snapshot, open_service, write
 from simulator.exits import ABORT, NodeExit
 from simulator.versions import Build
 
@@ -54,7 +54,7 @@ async def test_primary_takes_a_snapshot_at_the_opening_and_after_each_tx_count(s
 async def test_joiner_with_snapshot_and_history_writes_only_later_entries_and_serves_receipts(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     seqno, snapshot = await newest_snapshot(service, after=50)
-    give_snapshots(sandbox, "n1", snapshot)
+    copy_snapshots_to(sandbox, "n1", snapshot)
     joiner = await sandbox.join(
         "n1", service, ledger={"read_only_directories": [str(_history(sandbox, service, seqno))]}
     )
@@ -70,7 +70,7 @@ async def test_joiner_with_snapshot_and_history_writes_only_later_entries_and_se
 async def test_joiner_without_history_serves_no_receipt_until_the_chunks_arrive(sandbox: Sandbox) -> None:
     service = await open_service(sandbox, 60)
     seqno, snapshot = await newest_snapshot(service, after=50)
-    give_snapshots(sandbox, "n1", snapshot)
+    copy_snapshots_to(sandbox, "n1", snapshot)
     empty = sandbox.root / "empty"
     empty.mkdir()
     joiner = await sandbox.join("n1", service, ledger={"read_only_directories": [str(empty)]})
@@ -88,7 +88,7 @@ async def test_node_started_from_a_snapshot_refuses_a_joiner_with_an_older_start
     seqno, snapshot = await newest_snapshot(service, after=50)
     certificate = await service.service_certificate()
     await service.node.stop()
-    give_snapshots(sandbox, "again", snapshot)
+    copy_snapshots_to(sandbox, "again", snapshot)
     recovered = await sandbox.recover("again", certificate, ledger=service.ledger)
     await sandbox.serving(recovered)
     assert (await recovered.get("/node/state"))["startup_seqno"] == seqno
@@ -103,7 +103,7 @@ async def test_recovery_reaches_the_same_txid_with_and_without_a_snapshot(sandbo
     _, snapshot = await newest_snapshot(service, after=50)
     certificate = await service.service_certificate()
     await service.node.stop()
-    give_snapshots(sandbox, "with", snapshot)
+    copy_snapshots_to(sandbox, "with", snapshot)
     recovered = [await sandbox.recover(name, certificate, ledger=service.ledger) for name in ("with", "without")]
     for one in recovered:
         await sandbox.serving(one)
@@ -129,7 +129,7 @@ async def test_joiner_with_a_snapshot_beyond_the_end_of_the_ledger_stops_commits
     shutil.copy(min(service.ledger.glob("*.committed"), key=lambda path: len(path.name)), short)
     recovered = await sandbox.recover("again", certificate, ledger=short)
     await sandbox.serving(recovered)
-    give_snapshots(sandbox, "ahead", snapshot)
+    copy_snapshots_to(sandbox, "ahead", snapshot)
     ahead = await sandbox.join("ahead", recovered)
 
     async def counts() -> bool:
@@ -156,7 +156,7 @@ async def test_joiner_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str)
         data[len(data) // 2] ^= 1
     else:
         del data[-100:]
-    give_snapshots(sandbox, "n1")
+    copy_snapshots_to(sandbox, "n1")
     (sandbox.root / "n1/snapshots" / snapshot.name).write_bytes(data)
     with pytest.raises(NodeExit) as ended:
         await _join_until_exit(sandbox, "n1", service)
@@ -173,7 +173,7 @@ async def test_recovery_exits_on_a_snapshot_that_the_previous_identity_does_not_
     _, snapshot = await newest_snapshot(first)
     other = await sandbox.start("other")
     await sandbox.serving(other)
-    give_snapshots(sandbox, "again", snapshot)
+    copy_snapshots_to(sandbox, "again", snapshot)
     certificate = await other.service_certificate()
     recovered = await sandbox.recover("again", certificate, ledger=first.ledger)
     ended = await recovered.node.wait()
@@ -274,7 +274,7 @@ async def test_inferred_since_7_0_4_old_receipts_fail_if_history_arrives_after_t
     opened = service.node.store.current.seqno
     await write(sandbox, service, 60)
     seqno, snapshot = await newest_snapshot(service, after=opened)
-    give_snapshots(sandbox, "n1", snapshot)
+    copy_snapshots_to(sandbox, "n1", snapshot)
     empty = sandbox.root / "empty"
     empty.mkdir()
     fetch = {"max_attempts": attempts, "retry_interval": "1ms"}

@@ -19,7 +19,7 @@ from ccf_operator.controller.operator_member import NotSigned, OperatorMember, R
 from ccf_operator.domain.effects import AcknowledgeState
 from ccf_operator.model import names
 from contract.sandbox import RunningNode, Sandbox, until
-from contract.services import give_snapshots, newest_snapshot, open_service, snapshots_of, write
+from contract.services import copy_snapshots_to, newest_snapshot, open_service, snapshots_of, write
 from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
 from integration.operator_member import secret_of
 from simulator import merkle, quote, snapshots
@@ -179,7 +179,7 @@ class TestJoining:
         newest = Build.of(LATEST)
         await sandbox.propose(service, gov_api.add_virtual_host_data(quote.host_data(newest)))
         seqno, snapshot = await newest_snapshot(service)
-        give_snapshots(sandbox, "n1", snapshot)
+        copy_snapshots_to(sandbox, "n1", snapshot)
         joiner = await sandbox.join("n1", service, build=newest)
         await sandbox.trust(service, joiner)
         await until(lambda: service.caught_up_with(joiner))
@@ -257,7 +257,7 @@ async def test_stop_notice_makes_the_primary_hand_over_in_dev7_but_not_in_dev5(s
         second = await sandbox.join(f"{version}-1", first)
         await sandbox.serving(second)
         await until(lambda first=first, second=second: first.caught_up_with(second))  # type: ignore[misc]
-        first.node.give_stop_notice()
+        first.node.handle_stop_notice()
 
         async def leads(node: RunningNode = second) -> bool:
             return await node.status("/node/primary") == 200
@@ -397,7 +397,7 @@ class TestRecovery:
 
         started = {}
         for version in (LTS, DEV5, FIRST, LATEST):
-            give_snapshots(sandbox, version, snapshot)
+            copy_snapshots_to(sandbox, version, snapshot)
             third = await sandbox.recover(version, certificate, ledger=second.ledger, build=Build.of(version))
             if version in (LTS, DEV5):
                 started[version] = (await third.node.wait()).code
@@ -422,7 +422,7 @@ class TestRecovery:
         end = int(first.name.removesuffix(".committed").partition("-")[2])
         begins = {}
         for version in (LTS, DEV5, LATEST):
-            give_snapshots(sandbox, version, snapshot)
+            copy_snapshots_to(sandbox, version, snapshot)
             recovered = await sandbox.recover(version, certificate, ledger=short, build=Build.of(version))
             await sandbox.serving(recovered)
             names = {path.name.partition("-")[0].split(".")[0] for path in recovered.ledger.iterdir()}

@@ -79,8 +79,8 @@ def ledger_seeds(scratch: Path) -> Iterator[bytes]:
             with closing(WrittenService(directory, sign_mode=mode)) as service:
                 service.create()
                 service.open()
-                service.business(2)
-                service.nodes({"other": "Pending", "gone": None})
+                service.write_transactions(2)
+                service.set_node_statuses({"other": "Pending", "gone": None})
                 evidence = {bytes(8): b'{"version": 1, "hash": "00"}'}
                 service.write({"public:app": {b"k": b"v"}, "public:ccf.internal.snapshot_evidence": evidence})
                 service.sign(end_chunk=complete)

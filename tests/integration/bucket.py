@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import NameOID
 from obstore.store import S3Store
 
-from go_programs import built
+from go_programs import build_program
 
 BUCKET, LOCKED = "backups", "locked"
 """The bucket that always exists, and the one that `make_locked_bucket` creates."""
@@ -114,7 +114,7 @@ def authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str
 
 
 def _versitygw() -> str:
-    return str(built("versitygw", "github.com/versity/versitygw/cmd/versitygw"))
+    return str(build_program("versitygw", "github.com/versity/versitygw/cmd/versitygw"))
 
 
 def _wait_until_it_listens(host: str, port: int) -> None:

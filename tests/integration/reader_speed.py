@@ -78,7 +78,7 @@ def _compare_readers(place: Path, entries: int, rounds: int) -> None:
     _opened(short).close()
     service = _opened(committed)
     for written in range(0, entries, SIGNED_EVERY):
-        service.business(min(SIGNED_EVERY, entries - written))
+        service.write_transactions(min(SIGNED_EVERY, entries - written))
         service.sign()
     shutil.copytree(committed, uncommitted)
     service.sign(end_chunk=True)

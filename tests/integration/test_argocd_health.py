@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from go_programs import built, judge
+from go_programs import build_program, evaluate
 from integration.conftest import REPOSITORY
 from unit.domain.health_cases import CASES, Case, object_of
 
@@ -17,11 +17,11 @@ RULE = REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua"
 
 @pytest.fixture(scope="session")
 def argocd() -> Path:
-    return built("argocd")
+    return build_program("argocd")
 
 
 def health(argocd: Path, of: dict[str, Any]) -> dict[str, str]:
-    found: dict[str, str] = judge(argocd, of, str(RULE))
+    found: dict[str, str] = evaluate(argocd, of, str(RULE))
     assert found.keys() == {"status", "message"}
     return found
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.kube.gateway import Gateway
-from go_programs import built, judge
+from go_programs import build_program, evaluate
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from unit.domain.health_cases import CASES, Case, object_of
@@ -16,18 +16,18 @@ from unit.domain.health_cases import CASES, Case, object_of
 
 @pytest.fixture(scope="session")
 def kstatus() -> Path:
-    return built("kstatus")
+    return build_program("kstatus")
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
 def test_each_phase_has_the_expected_kstatus(kstatus: Path, case: Case) -> None:
     of = object_of(case)
-    assert judge(kstatus, of) == case.kstatus, of["status"].get("reason")
+    assert evaluate(kstatus, of) == case.kstatus, of["status"].get("reason")
 
 
 def test_kstatus_treats_an_empty_status_as_current(kstatus: Path) -> None:
     """This is why the CRD gives each new object an impossible default observedGeneration."""
-    assert judge(kstatus, object_of(CASES[0]) | {"status": {}}) == "Current"
+    assert evaluate(kstatus, object_of(CASES[0]) | {"status": {}}) == "Current"
 
 
 async def test_network_that_was_never_reconciled_is_in_progress(
@@ -37,4 +37,4 @@ async def test_network_that_was_never_reconciled_is_in_progress(
     assert done.returncode == 0, done.stderr
     created = await gateway.get_network(namespace, "bank")
     assert created is not None
-    assert judge(kstatus, created) == "InProgress"
+    assert evaluate(kstatus, created) == "InProgress"

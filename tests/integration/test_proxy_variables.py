@@ -8,7 +8,7 @@ import subprocess
 import yaml
 
 from ccf_operator.runtime.proxies import proxy_for
-from go_programs import built
+from go_programs import build_program
 from image_python import REPOSITORY
 
 HOSTS = (
@@ -38,7 +38,7 @@ ENVIRONMENTS = (
 
 
 def test_the_operator_chooses_the_same_proxy_as_go():
-    program, differences = built("httpproxy"), []
+    program, differences = build_program("httpproxy"), []
     for environment in ENVIRONMENTS:
         chosen = subprocess.run([program, *URLS], env=environment, capture_output=True, text=True, check=True)
         for url, expected in zip(URLS, chosen.stdout.splitlines(), strict=True):

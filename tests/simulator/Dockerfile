@@ -1,23 +1,23 @@
 # A simulated CCF node in the layout of a CCF application's image: the binary is /opt/ccf/bin/js_generic.
-# CCF_VERSION is the version it plays, SIGN_MODE how its application signs the ledger (`versions.py`).
+# CCF_VERSION is the simulated version. SIGN_MODE sets how the application signs the ledger (`versions.py`).
 # BASE needs Python 3.11 or newer and pip: python:3.13-slim, or Debian 12 with python3 and python3-pip.
 ARG BASE=python:3.13-slim
 
 FROM ${BASE} AS packages
-# pip's own settings, for building where PyPI cannot be reached: a mirror, or a directory of wheels mounted at build time.
+# To build without access to PyPI, point pip to a mirror or to a directory of wheels that is mounted at build time.
 ARG PIP_INDEX_URL
 ARG PIP_FIND_LINKS
 ARG PIP_NO_INDEX
 ARG PIP_TRUSTED_HOST
 COPY requirements-dev.lock /build/requirements-dev.lock
-# Of everything that is locked for development, only what a node imports.
+# Install only the locked packages that the simulator imports.
 RUN awk '/^[a-z]/ { keep = /^(cffi|cryptography|h11|pycparser|quickjs-ng)==/ } keep' /build/requirements-dev.lock > /build/requirements.lock && \
     python3 -m pip install --no-cache-dir --disable-pip-version-check --root-user-action ignore --only-binary :all: \
       --require-hashes --no-deps --target /opt/ccf-simulator --requirement /build/requirements.lock
 COPY tests/simulator/*.py tests/simulator/js_generic /opt/ccf-simulator/simulator/
 RUN python3 -m compileall -q /opt/ccf-simulator
 COPY --chmod=755 tests/simulator/js_generic /opt/ccf/bin/js_generic
-# Its name up to CCF 6.
+# The binary is named cchost in CCF 6 and earlier.
 RUN ln -s js_generic /opt/ccf/bin/cchost
 ARG CCF_VERSION=7.0.24
 ARG SIGN_MODE=Dual

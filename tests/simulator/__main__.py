@@ -8,12 +8,12 @@ import signal
 from types import FrameType
 
 
-def _leave(_signal: int, _frame: FrameType | None) -> None:
+def _exit_process(_signal: int, _frame: FrameType | None) -> None:
     os._exit(0)
 
 
 for _name in (signal.SIGTERM, signal.SIGHUP):
-    signal.signal(_name, _leave)
+    signal.signal(_name, _exit_process)
 
 from simulator.command_line import main  # noqa: E402 - only now
 

@@ -105,5 +105,5 @@ def _response(answer: Mapping[str, Any]) -> Response:
         return Response(status, body.value, {"content-type": "application/octet-stream", **headers}, keep)
     if isinstance(body, str):
         return Response(status, body.encode(), {"content-type": "text/plain", **headers}, keep)
-    answered = Response.of_json(status, body, keep_writes=keep)
+    answered = Response.from_json(status, body, keep_writes=keep)
     return Response(status, answered.body, {**answered.headers, **headers}, keep)

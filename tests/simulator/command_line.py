@@ -28,13 +28,15 @@ _LEVELS = {
     "Fail": logging.ERROR,
     "Fatal": logging.CRITICAL,
 }
-_MARKS = {"DEBUG": "debug", "INFO": "info ", "WARNING": "fail ", "ERROR": "fail ", "CRITICAL": "fatal"}
+_LEVEL_LABELS = {"DEBUG": "debug", "INFO": "info ", "WARNING": "fail ", "ERROR": "fail ", "CRITICAL": "fatal"}
 
 
 class _Format(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         when = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(record.created))
-        text = f"{when}.{int(record.msecs):03}Z [{_MARKS[record.levelname]}] {record.name} | {record.getMessage()}"
+        text = (
+            f"{when}.{int(record.msecs):03}Z [{_LEVEL_LABELS[record.levelname]}] {record.name} | {record.getMessage()}"
+        )
         return text + (f"\n{self.formatException(record.exc_info)}" if record.exc_info else "")
 
 
@@ -60,7 +62,7 @@ def main(build: Build | None = None) -> None:
         reason = error
     if isinstance(reason, FatalError) and build.has(Behaviour.FATAL_ERRORS_SHUT_DOWN_INFERRED):
         reason = reason.after_shutdown()
-    _leave(reason, build)
+    _exit_process(reason, build)
 
 
 def _arguments(build: Build) -> argparse.Namespace:
@@ -116,7 +118,7 @@ def _use_working_directory() -> None:
 
 async def _run(config: Config) -> NodeExit:
     _use_working_directory()
-    node = SimulatedNode(config, faults=Faults.of_environment())
+    node = SimulatedNode(config, faults=Faults.from_environment())
     loop = asyncio.get_running_loop()
     stopping: set[asyncio.Task[None]] = set()
 
@@ -127,7 +129,7 @@ async def _run(config: Config) -> NodeExit:
         if not config.ignore_first_sigterm:
             stop()
             return
-        node.give_stop_notice()
+        node.handle_stop_notice()
         # A second SIGTERM gets the default action, which process 1 of a container ignores.
         loop.remove_signal_handler(signal.SIGTERM)
 
@@ -152,7 +154,7 @@ def report_exit(reason: NodeExit, build: Build) -> None:
     sys.stdout.flush()
 
 
-def _leave(reason: NodeExit, build: Build) -> None:
+def _exit_process(reason: NodeExit, build: Build) -> None:
     """Exit the process immediately without any cleanup, as CCF does."""
     if reason.code == 0:
         sys.stdout.flush()

@@ -20,7 +20,7 @@ from simulator.gov_tables import (
     write_json,
 )
 from simulator.kv import Tx, TxID
-from simulator.nodes_table import Applicant
+from simulator.nodes_table import NodeInfo
 
 
 def read_members(command: StartCommand) -> list[NewMember]:
@@ -62,7 +62,7 @@ def write_genesis(
     configuration: Mapping[str, Any],
     service_certificate: str,
     service_data: Any,
-    applicant: Applicant,
+    applicant: NodeInfo,
     endorsed_certificate: str,
     txid: TxID,
 ) -> None:
@@ -87,7 +87,7 @@ def write_recovery(
     *,
     service_certificate: str,
     service_data: Any,
-    applicant: Applicant,
+    applicant: NodeInfo,
     endorsed_certificate: str,
     txid: TxID,
     leave_out: Callable[[Tx], None],
@@ -115,7 +115,7 @@ def write_recovery(
     _admit_creator(tx, applicant, endorsed_certificate)
 
 
-def _admit_creator(tx: Tx, applicant: Applicant, endorsed_certificate: str) -> None:
+def _admit_creator(tx: Tx, applicant: NodeInfo, endorsed_certificate: str) -> None:
     nodes_table.trust_code(tx, applicant)
     nodes_table.admit(tx, applicant, "Trusted")
     nodes_table.set_endorsed_certificate(tx, applicant.node_id, endorsed_certificate)

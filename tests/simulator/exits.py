@@ -45,7 +45,7 @@ def _logged(level: str, place: str, text: str) -> str:
 def fatal_error(reason: str) -> NodeExit:
     """Return the abort that a node requests from its host. The uncaught exception does not include the reason."""
     return FatalError(
-        ABORT, reason, f"{reason}\n{_thrown('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}"
+        ABORT, reason, f"{reason}\n{_exception_text('AdminMessage::fatal_error_msg:1968599046', len(reason) + 8)}"
     )
 
 
@@ -54,7 +54,7 @@ def disk_full(message: str) -> NodeExit:
 
     The output does not mention disk space (CCF facts §14.6).
     """
-    return NodeExit(ABORT, "the host has aborted", _thrown(f"{message}:0", 0))
+    return NodeExit(ABORT, "the host has aborted", _exception_text(f"{message}:0", 0))
 
 
 class TaskFailure(NodeExit):
@@ -66,7 +66,7 @@ class TaskFailure(NodeExit):
         super().__init__(ABORT, f"{task} task failed with exception: {error}")
 
 
-def _thrown(message: str, size: int) -> str:
+def _exception_text(message: str, size: int) -> str:
     return (
         "2026-01-01T00:00:00.000000Z 0   [fail ] CCF/src/ds/messaging.h:168           | "
         f"Exception while processing message <{message}> of size {size}\n"

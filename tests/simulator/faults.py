@@ -26,7 +26,7 @@ class Faults:
     hang_at: str | None = None
 
     @classmethod
-    def of_environment(cls, environment: Mapping[str, str] = os.environ) -> Faults:
+    def from_environment(cls, environment: Mapping[str, str] = os.environ) -> Faults:
         return cls(
             float(environment.get("CCF_SIM_REPLAY_MS", "0")) / 1000,
             float(environment.get("CCF_SIM_PRIVATE_MS", "0")) / 1000,

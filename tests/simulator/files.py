@@ -12,9 +12,9 @@ from typing import BinaryIO
 from simulator.exits import abort
 from simulator.versions import Behaviour, Build
 
-ANYBODY = 0o666
+DEFAULT_MODE = 0o666
 """The umask of the process still applies."""
-OWNER = 0o600
+OWNER_ONLY_MODE = 0o600
 
 UNBUFFERED = 1024
 """C++ streams write this many bytes or more immediately. They buffer a smaller write until the stream is closed."""
@@ -32,7 +32,7 @@ def write(path: Path, text: str, mode: int) -> None:
 
 
 @contextmanager
-def dumping(path: Path, text: str, build: Build) -> Iterator[None]:
+def handling_write_errors(path: Path, text: str, build: Build) -> Iterator[None]:
     """Handle errors as CCF does while it writes a whole file.
 
     Before 7.0.5, CCF does not notice that a short file did not fit on the disk (CCF facts §14.6). Any other OSError

@@ -81,12 +81,12 @@ async def _answer(
     node: Host, interface: Interface, request: Request, check_session: Callable[[], Response | None]
 ) -> Response:
     path = request.path
-    refused = _store_not_ready(node, path) or _closed(node, path) or check_session()
+    refused = _store_not_ready(node, path) or _closed_frontend_error(node, path) or check_session()
     if refused is not None:
         return refused
     if path.startswith("/node/"):
         if node_api.is_write(request) and not node.can_write():
-            return await _elsewhere(node, interface, request)
+            return await _route_to_primary(node, interface, request)
         return _node(node, interface, request)
     tx = node.store.begin()
     asked = gov_types.Request(request.method, path, request.query, request.headers, request.body)
@@ -102,7 +102,7 @@ async def _answer(
     if build.has(Behaviour.BACKUPS_PUSH_BACK) and node.at_capacity():
         return _too_many_pending()
     if writes and not node.can_write():
-        return await _elsewhere(node, interface, request)
+        return await _route_to_primary(node, interface, request)
     if writes and node.at_capacity():
         return _too_many_pending()
     answered = handle(tx, asked, node)
@@ -150,7 +150,7 @@ def _store_not_ready(node: Host, path: str) -> Response | None:
     return None
 
 
-def _closed(node: Host, path: str) -> Response | None:
+def _closed_frontend_error(node: Host, path: str) -> Response | None:
     open_ = {"/gov/": node.member_frontend_open, "/app/": node.user_frontend_open}
     for prefix, is_open in open_.items():
         if path.startswith(prefix) and not is_open:
@@ -158,7 +158,7 @@ def _closed(node: Host, path: str) -> Response | None:
     return None
 
 
-async def _elsewhere(node: Host, interface: Interface, request: Request) -> Response:
+async def _route_to_primary(node: Host, interface: Interface, request: Request) -> Response:
     primary = None if node.consensus is None else node.consensus.primary_id
     if interface.redirects_to_primary:
         address = None if primary is None else node_call.interface_of(node.store.begin(), primary, interface.name)

@@ -24,7 +24,7 @@ def state_digest(call: Call) -> Response:
     ack = read_json(call.tx, MEMBER_ACKS, member.encode())
     if ack is None or (not ack["state_digest"] and call.hooks.has(Behaviour.NO_DIGEST_UNTIL_UPDATE)):
         raise GovError(404, "ResourceNotFound", f"No ACK record exists for member {member}.")
-    return Response.of_json(200, {"memberId": member, "stateDigest": ack["state_digest"]})
+    return Response.from_json(200, {"memberId": member, "stateDigest": ack["state_digest"]})
 
 
 def update_state_digest(call: Call) -> Response:
@@ -35,7 +35,7 @@ def update_state_digest(call: Call) -> Response:
     ack = read_json(call.tx, MEMBER_ACKS, member.encode()) or {}
     digest = call.hooks.state_root(call.tx).hex() if signature is None else signature["root"]
     write_json(call.tx, MEMBER_ACKS, {**ack, "state_digest": digest}, member.encode())
-    return Response.of_json(200, {"memberId": member, "stateDigest": digest})
+    return Response.from_json(200, {"memberId": member, "stateDigest": digest})
 
 
 def acknowledge(call: Call) -> Response:

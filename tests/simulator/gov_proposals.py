@@ -41,7 +41,9 @@ def create(call: Call) -> Response:
     write_json(tx, PROPOSALS_INFO, info, proposal_id.encode())
     _record(tx, message)
     _check_replay(tx, message, digest, proposal_id)
-    return Response.of_json(200, _described(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source)))
+    return Response.from_json(
+        200, _format_proposal(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
+    )
 
 
 def withdraw(call: Call) -> Response:
@@ -61,7 +63,7 @@ def withdraw(call: Call) -> Response:
         write_json(tx, PROPOSALS_INFO, info, proposal_id.encode())
         _remove_other_resolved(tx, proposal_id)
         _record(tx, message)
-    return Response.of_json(200, _described(proposal_id, info))
+    return Response.from_json(200, _format_proposal(proposal_id, info))
 
 
 def submit_ballot(call: Call) -> Response:
@@ -84,22 +86,24 @@ def submit_ballot(call: Call) -> Response:
     source = _constitution(tx, "ballots")
     if member in info["ballots"]:
         if info["ballots"][member] == text:
-            return Response.of_json(200, _described(proposal_id, info))
+            return Response.from_json(200, _format_proposal(proposal_id, info))
         raise GovError(400, "VoteAlreadyExists", f"Different ballot already submitted by {member} for {proposal_id}.")
     info = {**info, "ballots": {**info["ballots"], member: text}}
     _record(tx, message)
     proposal = raw.decode("utf-8", "replace")
-    return Response.of_json(200, _described(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source)))
+    return Response.from_json(
+        200, _format_proposal(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
+    )
 
 
 def get(call: Call) -> Response:
     proposal_id = call.identifier("proposalId", "proposal ID")
-    return Response.of_json(200, _described(proposal_id, _info(call.tx, proposal_id)))
+    return Response.from_json(200, _format_proposal(proposal_id, _info(call.tx, proposal_id)))
 
 
 def list_all(call: Call) -> Response:
     rows = json_items(call.tx, PROPOSALS_INFO)
-    return Response.of_json(200, {"value": [_described(proposal_id, info) for proposal_id, info in rows]})
+    return Response.from_json(200, {"value": [_format_proposal(proposal_id, info) for proposal_id, info in rows]})
 
 
 def actions(call: Call) -> Response:
@@ -231,7 +235,7 @@ def _constitution(tx: Tx, what: str) -> str:
     return source
 
 
-def _described(proposal_id: str, info: dict[str, Any]) -> dict[str, Any]:
+def _format_proposal(proposal_id: str, info: dict[str, Any]) -> dict[str, Any]:
     shown = {
         "proposalId": proposal_id,
         "proposerId": info["proposer_id"],

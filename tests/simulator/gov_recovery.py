@@ -17,7 +17,7 @@ def encrypted_share(call: Call) -> Response:
         raise GovError(500, "InternalError", str(error)) from error
     if share is None:
         raise GovError(404, "ResourceNotFound", f"Recovery share not found for member {member}.")
-    return Response.of_json(200, {"memberId": member, "encryptedShare": base64.b64encode(share).decode()})
+    return Response.from_json(200, {"memberId": member, "encryptedShare": base64.b64encode(share).decode()})
 
 
 def submit_share(call: Call) -> Response:
@@ -50,10 +50,10 @@ def submit_share(call: Call) -> Response:
             hooks.log(f"Failed to initiate private recovery: {error}")
             shares.clear_submitted_shares(tx)
             body = {"error": {"code": "InternalError", "message": "Failed to initiate private recovery."}}
-            return Response.of_json(500, body, keep_writes=True)
+            return Response.from_json(500, body, keep_writes=True)
         write_json(tx, LAST_RECOVERY_TYPE, "RECOVERY_SHARES")
         message += "\nEnd of recovery procedure initiated"
-    return Response.of_json(
+    return Response.from_json(
         200,
         {"message": message, "submittedCount": count, "recoveryThreshold": threshold, "fullKeySubmitted": full},
     )

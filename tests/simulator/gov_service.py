@@ -53,7 +53,7 @@ def info(call: Call) -> Response:
             "recoveryThreshold": config["recovery_threshold"],
             **{name: config.get(field, default) for name, (field, default) in _DEFAULTS.items()},
         }
-    return Response.of_json(200, body)
+    return Response.from_json(200, body)
 
 
 def get_constitution(call: Call) -> Response:
@@ -65,7 +65,7 @@ def get_constitution(call: Call) -> Response:
 
 def members(call: Call) -> Response:
     rows = json_items(call.tx, MEMBER_INFO)
-    return Response.of_json(200, {"value": [_member(call.tx, member_id, row) for member_id, row in rows]})
+    return Response.from_json(200, {"value": [_member(call.tx, member_id, row) for member_id, row in rows]})
 
 
 def member(call: Call) -> Response:
@@ -73,12 +73,12 @@ def member(call: Call) -> Response:
     row = read_json(call.tx, MEMBER_INFO, member_id.encode())
     if row is None:
         raise GovError(404, "ResourceNotFound", f"Member {member_id} does not exist.")
-    return Response.of_json(200, _member(call.tx, member_id, row))
+    return Response.from_json(200, _member(call.tx, member_id, row))
 
 
 def users(call: Call) -> Response:
     rows = sorted(call.tx.items("public:ccf.gov.users.certs"))
-    return Response.of_json(200, {"value": [_user(call.tx, key.decode(), cert) for key, cert in rows]})
+    return Response.from_json(200, {"value": [_user(call.tx, key.decode(), cert) for key, cert in rows]})
 
 
 def user(call: Call) -> Response:
@@ -86,12 +86,12 @@ def user(call: Call) -> Response:
     certificate = call.tx.get("public:ccf.gov.users.certs", user_id.encode())
     if certificate is None:
         raise GovError(404, "ResourceNotFound", f"User {user_id} does not exist.")
-    return Response.of_json(200, _user(call.tx, user_id, certificate))
+    return Response.from_json(200, _user(call.tx, user_id, certificate))
 
 
 def nodes(call: Call) -> Response:
     rows = json_items(call.tx, NODES)
-    return Response.of_json(200, {"value": [_node(call.tx, node_id, row) for node_id, row in rows]})
+    return Response.from_json(200, {"value": [_node(call.tx, node_id, row) for node_id, row in rows]})
 
 
 def node(call: Call) -> Response:
@@ -99,7 +99,7 @@ def node(call: Call) -> Response:
     row = read_json(call.tx, NODES, node_id.encode())
     if row is None:
         raise GovError(404, "ResourceNotFound", f"Node {node_id} does not exist.")
-    return Response.of_json(200, _node(call.tx, node_id, row))
+    return Response.from_json(200, _node(call.tx, node_id, row))
 
 
 def join_policy(call: Call) -> Response:
@@ -111,7 +111,7 @@ def join_policy(call: Call) -> Response:
     def values(table: str) -> dict[str, Any]:
         return dict(json_items(tx, table))
 
-    return Response.of_json(
+    return Response.from_json(
         200,
         {
             "sgx": {"measurements": allowed("public:ccf.gov.nodes.code_ids")},
@@ -138,7 +138,7 @@ def jwk(call: Call) -> Response:
         for issuer, row in json_items(call.tx, "public:ccf.gov.jwt.issuers")
     }
     bundles = dict(json_items(call.tx, "public:ccf.gov.tls.ca_cert_bundles"))
-    return Response.of_json(200, {"issuers": issuers, "keys": {}, "caCertBundles": bundles})
+    return Response.from_json(200, {"issuers": issuers, "keys": {}, "caCertBundles": bundles})
 
 
 def javascript_app(call: Call) -> Response:
@@ -157,12 +157,12 @@ def javascript_app(call: Call) -> Response:
                 "openApi": row.get("openapi", {}),
             }
         endpoints.setdefault(path, {})[verb] = shown
-    return Response.of_json(200, {"endpoints": endpoints})
+    return Response.from_json(200, {"endpoints": endpoints})
 
 
 def javascript_modules(call: Call) -> Response:
     names = [key.decode() for key, _ in sorted(call.tx.items(MODULES))]
-    return Response.of_json(200, {"value": [{"moduleName": name} for name in names]})
+    return Response.from_json(200, {"value": [{"moduleName": name} for name in names]})
 
 
 def javascript_module(call: Call) -> Response:
@@ -176,7 +176,7 @@ def javascript_module(call: Call) -> Response:
 def commit(call: Call) -> Response:
     view, seqno = call.hooks.committed()
     status = call.hooks.transaction_status(view, seqno)
-    return Response.of_json(200, {"status": status, "transactionId": f"{view}.{seqno}"})
+    return Response.from_json(200, {"status": status, "transactionId": f"{view}.{seqno}"})
 
 
 def transaction(call: Call) -> Response:
@@ -187,7 +187,7 @@ def transaction(call: Call) -> Response:
         reason = f"The value '{text}' passed as parameter 'transactionId' could not be converted to a valid "
         raise GovError(400, "InvalidQueryParameterValue", f"{reason}Transaction ID.") from None
     status = call.hooks.transaction_status(wanted.view, wanted.seqno)
-    return Response.of_json(200, {"status": status, "transactionId": str(wanted)})
+    return Response.from_json(200, {"status": status, "transactionId": str(wanted)})
 
 
 def _member(tx: Tx, member_id: str, row: dict[str, Any]) -> dict[str, Any]:

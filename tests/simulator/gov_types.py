@@ -46,7 +46,7 @@ class Response:
     keep_writes: bool = True
 
     @classmethod
-    def of_json(cls, status: int, value: Any, *, keep_writes: bool = True) -> Response:
+    def from_json(cls, status: int, value: Any, *, keep_writes: bool = True) -> Response:
         return cls(status, json.dumps(value).encode(), {"content-type": "application/json"}, keep_writes)
 
 
@@ -61,7 +61,7 @@ class GovError(Exception):
         error: dict[str, Any] = {"code": self.code, "message": self.message}
         if self.details:
             error["details"] = [dict(detail) for detail in self.details]
-        return Response.of_json(self.status, {"error": error}, keep_writes=False)
+        return Response.from_json(self.status, {"error": error}, keep_writes=False)
 
 
 class NodeHooks(Protocol):

@@ -40,7 +40,7 @@ class IdentityHistory:
                 return
         self.given_up = True
 
-    def lacks(self, ledger: LedgerDirectory, service: Service, seqno: int) -> bool:
+    def is_unavailable(self, ledger: LedgerDirectory, service: Service, seqno: int) -> bool:
         """Return whether the node has stopped looking for the service that signed `seqno`. Raises LedgerError."""
         previous = _before(ledger, service) if self.given_up else None
         return previous is not None and seqno < TxID.parse(previous["current_service_create_txid"]).seqno

@@ -12,7 +12,7 @@ from simulator import identity, nodes_table, snapshots
 from simulator.config import Config
 from simulator.gov_tables import NODES, SERVICE_INFO, read_json, write_json
 from simulator.kv import Tx, TxID
-from simulator.nodes_table import Applicant
+from simulator.nodes_table import NodeInfo
 from simulator.versions import Behaviour, Build, LedgerSignMode
 
 
@@ -40,7 +40,7 @@ class Host(Protocol):
 
     def can_write(self) -> bool: ...
 
-    def pending_node_asks(self, node_id: str) -> None:
+    def record_join_request(self, node_id: str) -> None:
         """Record a join request from a node that is Pending or is about to become Pending."""
         ...
 
@@ -68,7 +68,7 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
     """
     if host.state not in ("PartOfNetwork", "PartOfPublicNetwork", "ReadingPrivateLedger"):
         raise JoinRefused(500, "InternalError", "Target node should be part of network to accept new nodes.")
-    applicant = _applicant(asked)
+    applicant = _node_info(asked)
     asks_later = host.config.build.has(Behaviour.EMPTY_JOINERS_FETCH)
     if not asks_later:
         _check_start(host, asked)
@@ -77,7 +77,7 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
         raise JoinRefused(500, "InternalError", "No service is available to accept new node.")
     row = nodes_table.row(tx, applicant.node_id)
     if row is not None:
-        return _known(tx, host, applicant.node_id, row, info)
+        return _answer_known_node(tx, host, applicant.node_id, row, info)
     if not host.can_write():
         raise NotPrimary
     if asks_later:
@@ -91,7 +91,7 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
         nodes_table.set_endorsed_certificate(tx, applicant.node_id, endorsed)
         return Outcome(_trusted(tx, host, applicant.node_id, info), True)
     nodes_table.admit(tx, applicant, "Pending")
-    host.pending_node_asks(applicant.node_id)
+    host.record_join_request(applicant.node_id)
     return Outcome({"node_id": applicant.node_id, "node_status": "Pending"}, True)
 
 
@@ -113,13 +113,13 @@ def _check_start(host: Host, asked: Mapping[str, Any]) -> None:
         )
 
 
-def _known(tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mapping[str, Any]) -> Outcome:
+def _answer_known_node(tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mapping[str, Any]) -> Outcome:
     if row["status"] == "Trusted":
         return Outcome(_trusted(tx, host, node_id, info), False)
     if row["status"] == "Pending":
         if host.config.build.has(Behaviour.PENDING_NODES_EXPIRE) and not host.can_write():
             raise NotPrimary  # only the primary records retries
-        host.pending_node_asks(node_id)
+        host.record_join_request(node_id)
         rewrites_row = host.config.pending_node_timeout > 0
         if rewrites_row:
             write_json(tx, NODES, {**row, "pending_last_seen": int(time.time() * 1000)}, node_id.encode())
@@ -129,7 +129,7 @@ def _known(tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mappi
     )
 
 
-def _check_new(tx: Tx, applicant: Applicant) -> None:
+def _check_new(tx: Tx, applicant: NodeInfo) -> None:
     address = applicant.n2n["published_address"]
     for other, row in nodes_table.rows(tx).items():
         taken = row["node_to_node_interface"]["published_address"] == address
@@ -169,7 +169,7 @@ def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any]) -> dict[
     }
 
 
-def request_body(applicant: Applicant, startup_seqno: int, build: Build, snapshots_had: int) -> dict[str, Any]:
+def request_body(applicant: NodeInfo, startup_seqno: int, build: Build, snapshots_had: int) -> dict[str, Any]:
     """Build the body of a join request.
 
     `snapshots_had` counts the snapshots that the joiner has found or fetched. It is at least 1 if fetching is disabled.
@@ -194,12 +194,12 @@ def request_body(applicant: Applicant, startup_seqno: int, build: Build, snapsho
     }
 
 
-def _applicant(asked: Mapping[str, Any]) -> Applicant:
+def _node_info(asked: Mapping[str, Any]) -> NodeInfo:
     csr, certificate = asked["certificate_signing_request"], asked["certificate"]
     key = identity.certificate_key(certificate)
     if identity.public_key_of_csr(csr) != key:
         raise JoinRefused(400, "CSRPublicKeyInvalid", "Public key in CSR does not match TLS session public key.")
-    return Applicant(
+    return NodeInfo(
         node_id=identity.key_id(key),
         csr=csr,
         public_key=identity.key_pem(key),

@@ -162,9 +162,9 @@ class Store:
     secrets: LedgerSecrets
     tree: MerkleTree  # covers the entries up to `current`
 
-    def __init__(self, secrets: LedgerSecrets, *, takes_forgeries: bool = False) -> None:
-        """`takes_forgeries` skips the check of COSE-only signatures, so that tests can write forged ledgers."""
-        self._takes_forgeries = takes_forgeries
+    def __init__(self, secrets: LedgerSecrets, *, accepts_forgeries: bool = False) -> None:
+        """`accepts_forgeries` skips the check of COSE-only signatures, so that tests can write forged ledgers."""
+        self._takes_forgeries = accepts_forgeries
         self.current = TxID(0, 0)
         self.compacted = 0
         self.secrets = secrets

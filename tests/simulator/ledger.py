@@ -46,7 +46,7 @@ class LedgerDirectory:
         read_only: Sequence[Path] = (),
         *,
         chunk_size: int = 5 * MEGABYTE,
-        file_mode: int = files.ANYBODY,
+        file_mode: int = files.DEFAULT_MODE,
         sync_committed: bool = False,
     ) -> None:
         self._directory = directory
@@ -223,15 +223,15 @@ class LedgerDirectory:
         for path in sorted(self._directory.iterdir()):
             if path.name.endswith((RECOVERY, IGNORED)):
                 log.info("Ignoring ledger file %s in main ledger directory", path.name)
-                _set_aside(path)
+                _mark_ignored(path)
                 continue
             try:
                 file = LedgerFile.open_to_write(path)
             except (LedgerFileError, OSError) as error:
                 log.error("Error reading ledger file %s: %s", path.name, error)
-                _set_aside(path)
+                _mark_ignored(path)
                 continue
-            if file.cut_torn_end():
+            if file.truncate_partial_entry():
                 log.error("Removed ledger file %s", path.name)
             else:
                 self._files.append(file)
@@ -338,6 +338,6 @@ def _holds(name: str, seqno: int) -> bool:
         return False
 
 
-def _set_aside(path: Path) -> None:
+def _mark_ignored(path: Path) -> None:
     if not path.name.endswith(IGNORED):
         path.rename(path.with_name(path.name + IGNORED))

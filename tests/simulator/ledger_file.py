@@ -59,7 +59,7 @@ class LedgerFile:
         self._replaying = False
 
     @classmethod
-    def create(cls, path: Path, start: int, mode: int = files.ANYBODY) -> LedgerFile:
+    def create(cls, path: Path, start: int, mode: int = files.DEFAULT_MODE) -> LedgerFile:
         """Create a file. Raise LedgerFileError if it already exists."""
         try:
             file = cls(path, files.create(path, mode), start)
@@ -174,7 +174,7 @@ class LedgerFile:
     def flush(self) -> None:
         self._stream.flush()
 
-    def cut_torn_end(self) -> bool:
+    def truncate_partial_entry(self) -> bool:
         """Remove the bytes after the last complete entry. Return True if the file became empty and was deleted."""
         return self.truncate(self.last)
 

@@ -15,7 +15,7 @@ class Links:
         self._transport = transport
         self.cut: set[str] = set()
 
-    def hears(self, sender: str) -> bool:
+    def accepts_from(self, sender: str) -> bool:
         return sender not in self.cut
 
     def associate(self, node_id: str, address: str) -> None:

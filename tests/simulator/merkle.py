@@ -98,16 +98,16 @@ class MerkleTree:
         """Serialise the leaves from `first` onward and the hashes of earlier ones, as in public:ccf.internal.tree."""
         leaves = self._levels[0][first:]
         counts = len(leaves).to_bytes(8, "big") + first.to_bytes(8, "big")
-        return counts + b"".join(leaves) + b"".join(reversed(self._whole_subtrees(0, first)))
+        return counts + b"".join(leaves) + b"".join(reversed(self._complete_subtrees(0, first)))
 
     def _root_of(self, start: int, width: int) -> bytes:
-        subtrees = self._whole_subtrees(start, width)
+        subtrees = self._complete_subtrees(start, width)
         root = subtrees.pop()
         while subtrees:
             root = _parent(subtrees.pop(), root)
         return root
 
-    def _whole_subtrees(self, start: int, width: int) -> list[bytes]:
+    def _complete_subtrees(self, start: int, width: int) -> list[bytes]:
         """Return the roots of the largest complete subtrees that cover `width` leaves from `start`.
 
         `start` must be a multiple of a power of two that is at least `width`.
@@ -179,7 +179,7 @@ def verify_cose_signature(tree: MerkleTree, value: bytes, txid: str, service_cer
         raise BadSignature(f"unreadable signature: {error}") from error
     if signed.txid != txid:
         raise BadSignature(f"the signature at {txid} is one of {signed.txid}")
-    if not signed.holds(tree.root(), key):
+    if not signed.verifies(tree.root(), key):
         raise BadSignature(f"signature at {tree.size} does not verify")
 
 

@@ -29,7 +29,7 @@ from simulator.kv import Store, Tx, TxID
 from simulator.ledger import LedgerDirectory, LedgerError, is_empty
 from simulator.links import Links
 from simulator.node_call import interface_of
-from simulator.nodes_table import Applicant
+from simulator.nodes_table import NodeInfo
 from simulator.participation import Participation
 from simulator.private_recovery import PrivateRecovery
 from simulator.replica import Replica
@@ -125,7 +125,7 @@ class SimulatedNode:
         self._finish(reason)
         self.kill()
 
-    def give_stop_notice(self) -> None:
+    def handle_stop_notice(self) -> None:
         """Act as on the first SIGTERM when `ignore_first_sigterm` is set."""
         self.stop_notice = True
         if self.consensus is not None and self.config.build.has(Behaviour.STOP_NOTICE_HANDS_OVER):
@@ -172,7 +172,7 @@ class SimulatedNode:
 
     async def _start(self) -> None:
         config = self.config
-        self._latch()
+        self._create_pid_file()
         command = config.command
         if isinstance(command, JoinCommand) and not config.service_certificate_file.exists():
             raise NodeExit(
@@ -209,7 +209,7 @@ class SimulatedNode:
         match command:
             case StartCommand():
                 startup.start(self, command)
-                work = self._nothing()
+                work = self._no_op()
             case JoinCommand():
                 self.state = "Pending"
                 work = startup.join(self, command, config.service_certificate_file.read_text())
@@ -227,12 +227,12 @@ class SimulatedNode:
             if not is_empty(directory):
                 raise NodeExit(BAD_START, f"On start, ledger directory should not exist or be empty ({directory})")
 
-    async def _nothing(self) -> None:
+    async def _no_op(self) -> None:
         return
 
-    def _latch(self) -> None:
+    def _create_pid_file(self) -> None:
         path, pid = self.config.pid_file, str(os.getpid())
-        with files.dumping(path, pid, self.config.build):
+        with files.handling_write_errors(path, pid, self.config.build):
             try:
                 with files.create(path, self.config.file_mode) as file:
                     file.write(pid.encode())
@@ -294,7 +294,7 @@ class SimulatedNode:
         self._alt_names = tuple(dict.fromkeys(names))
         self._sign_self(starting_now(certificate.validity_days))
         data = self.config.node_data
-        self.applicant = Applicant.of_config(
+        self.applicant = NodeInfo.from_config(
             self.config,
             node_id=self.node_id,
             csr=identity.signing_request(self.key, certificate.subject, self._alt_names),
@@ -317,7 +317,7 @@ class SimulatedNode:
     def _write(self, path: Path | None, text: str) -> None:
         if path is None:
             return
-        with files.dumping(path, text, self.config.build):
+        with files.handling_write_errors(path, text, self.config.build):
             files.write(path, text, self.config.file_mode)
 
     # Called by the `startup` module.
@@ -337,7 +337,7 @@ class SimulatedNode:
             random=self._random,
             log=self.log,
             may_snapshot=lambda: self.state == "PartOfNetwork",
-            on_leading=lambda: self.spawn(PrivateRecovery(self).open_again()),
+            on_leading=lambda: self.spawn(PrivateRecovery(self).retry_opening()),
         )
         return self.consensus
 
@@ -401,9 +401,9 @@ class SimulatedNode:
     def can_write(self) -> bool:
         return self.consensus is not None and self.consensus.is_primary and self.state != "ReadingPrivateLedger"
 
-    def pending_node_asks(self, node_id: str) -> None:
+    def record_join_request(self, node_id: str) -> None:
         if self.consensus is not None:
-            self.consensus.pending_node_asks(node_id)
+            self.consensus.record_join_request(node_id)
 
     def execute(self, tx: Tx) -> TxID:
         assert self.consensus is not None
@@ -516,7 +516,7 @@ class SimulatedNode:
     # Node to node.
 
     def _receive(self, sender: str, payload: bytes) -> None:
-        if self.consensus is None or self._ended or not self.links.hears(sender):
+        if self.consensus is None or self._ended or not self.links.accepts_from(sender):
             return
         try:
             self.consensus.receive(sender, payload)

@@ -70,41 +70,41 @@ def _nodes(call: Call) -> Response:
             continue
         if port is not None and not any(one[2] == port for one in published):
             continue
-        found.append(_shown(call, node_id, row))
+        found.append(_format_node(call, node_id, row))
     return call.answer({"nodes": found})
 
 
 def _one_node(call: Call) -> Response:
-    return call.answer(_known(call, call.path_parameters["node_id"]))
+    return call.answer(_require_node_row(call, call.path_parameters["node_id"]))
 
 
 def _self(call: Call) -> Response:
     row = nodes_table.row(call.tx, call.node.node_id)
     if row is not None:
-        return call.answer(_shown(call, call.node.node_id, row))
+        return call.answer(_format_node(call, call.node.node_id, row))
     mine = call.node.applicant.row("Pending")
-    return call.answer(nodes_table.shown(call.node.node_id, mine, primary=False, last_written=0))
+    return call.answer(nodes_table.format_row(call.node.node_id, mine, primary=False, last_written=0))
 
 
 def _primary_node(call: Call) -> Response:
     primary = call.consensus().primary_id
     if primary is None:
         raise Refused(500, "InternalError", "Primary unknown")
-    return call.answer(_known(call, primary))
+    return call.answer(_require_node_row(call, primary))
 
 
-def _known(call: Call, node_id: str) -> dict[str, Any]:
+def _require_node_row(call: Call, node_id: str) -> dict[str, Any]:
     row = nodes_table.row(call.tx, node_id)
     if row is None:
         raise Refused(404, "ResourceNotFound", "Node not found")
-    return _shown(call, node_id, row)
+    return _format_node(call, node_id, row)
 
 
-def _shown(call: Call, node_id: str, row: Mapping[str, Any]) -> dict[str, Any]:
+def _format_node(call: Call, node_id: str, row: Mapping[str, Any]) -> dict[str, Any]:
     consensus = call.node.consensus
     primary = consensus is not None and consensus.primary_id == node_id
     written = call.tx.version_of(NODES, node_id.encode()) or 0
-    return nodes_table.shown(node_id, row, primary=primary, last_written=written)
+    return nodes_table.format_row(node_id, row, primary=primary, last_written=written)
 
 
 def _removable(call: Call) -> Response:
@@ -113,7 +113,7 @@ def _removable(call: Call) -> Response:
     consensus = call.node.consensus
     primary = None if consensus is None else consensus.primary_id
     shown = [
-        nodes_table.shown(
+        nodes_table.format_row(
             node_id,
             row,
             primary=node_id == primary,
@@ -180,11 +180,11 @@ def _commit(call: Call) -> Response:
 
 
 def _tx(call: Call) -> Response:
-    txid = _asked_transaction(call)
+    txid = _requested_txid(call)
     return Response.json({"transaction_id": str(txid), "status": call.node.transaction_status(txid.view, txid.seqno)})
 
 
-def _asked_transaction(call: Call) -> TxID:
+def _requested_txid(call: Call) -> TxID:
     text = call.parameters.get("transaction_id", "")
     try:
         return TxID.parse(text)
@@ -260,7 +260,7 @@ def _receipt(call: Call) -> Response:
     txid = _committed_transaction(call)
     if not _has_chain_of_secrets(call):
         return _not_available(txid)
-    _insist_on_identity(call, txid)
+    _require_service_identity(call, txid)
     try:
         found = receipts.receipt(call.node.store, call.node.ledger, txid.seqno)
     except LookupError as error:
@@ -275,7 +275,7 @@ def _cose_receipt(call: Call) -> Response:
     txid = _committed_transaction(call)
     if not _has_chain_of_secrets(call):
         return _not_available(txid)
-    _insist_on_identity(call, txid)
+    _require_service_identity(call, txid)
     try:
         found = receipts.cose_receipt(call.node.store, call.node.ledger, txid.seqno)
     except LookupError as error:
@@ -284,7 +284,7 @@ def _cose_receipt(call: Call) -> Response:
 
 
 def _committed_transaction(call: Call) -> TxID:
-    txid = _asked_transaction(call)
+    txid = _requested_txid(call)
     status = call.node.transaction_status(txid.view, txid.seqno)
     if status == "Invalid":
         raise Refused(404, "TransactionInvalid", f"Transaction {txid} is invalid.")
@@ -296,10 +296,10 @@ def _committed_transaction(call: Call) -> TxID:
     return txid
 
 
-def _insist_on_identity(call: Call, txid: TxID) -> None:
+def _require_service_identity(call: Call, txid: TxID) -> None:
     service = read_json(call.node.store.begin(), SERVICE_INFO)
     with suppress(LedgerError):  # with a gap in the ledger, the receipt is reported as not available yet
-        if call.node.identity_history.lacks(call.node.ledger, service, txid.seqno):
+        if call.node.identity_history.is_unavailable(call.node.ledger, service, txid.seqno):
             raise Refused(500, "InternalError", f"The identity of the service of {txid} cannot be fetched.")
 
 
@@ -405,7 +405,7 @@ _ENDPOINTS: dict[tuple[str, str], Endpoint] = {
 
 _LEDGER_CHUNKS: dict[str, Endpoint] = {"": file_serving.chunk_since, "/{name}": file_serving.chunk}
 
-_OF_SOME_VERSIONS: dict[Behaviour, dict[tuple[str, str], Endpoint]] = {
+_VERSIONED_ENDPOINTS: dict[Behaviour, dict[tuple[str, str], Endpoint]] = {
     Behaviour.MEMORY_ENDPOINT: {("GET", "/node/memory"): _memory},
     Behaviour.COSE_RECEIPT_ENDPOINT: {("GET", "/node/receipt/cose"): _cose_receipt},
     Behaviour.SNAPSHOT_CREATE: {("POST", _CREATE_SNAPSHOT): file_serving.create_snapshot},
@@ -416,7 +416,7 @@ def _endpoints(node: NodeView) -> dict[tuple[str, str], Endpoint]:
     """Return the endpoints of the node's CCF version."""
     build = node.config.build
     known = dict(_ENDPOINTS)
-    for behaviour, endpoints in _OF_SOME_VERSIONS.items():
+    for behaviour, endpoints in _VERSIONED_ENDPOINTS.items():
         if build.has(behaviour):
             known |= endpoints
     if build.has(Behaviour.LEDGER_CHUNKS):

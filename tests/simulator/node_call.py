@@ -65,7 +65,7 @@ class NodeView(joining.Host, Protocol):
     recovery_progress: tuple[int, int] | None  # target and last recovered seqno
     member_frontend_open: bool
     user_frontend_open: bool
-    applicant: nodes_table.Applicant
+    applicant: nodes_table.NodeInfo
 
     @property
     def consensus(self) -> ConsensusView | None: ...

@@ -16,7 +16,7 @@ VIRTUAL_MEASUREMENTS = "public:ccf.gov.nodes.virtual.measurements"
 
 
 @dataclass(frozen=True)
-class Applicant:
+class NodeInfo:
     """What a node reports about itself when it creates, recovers or joins a service."""
 
     node_id: str
@@ -30,7 +30,7 @@ class Applicant:
     node_data: Any = None
 
     @classmethod
-    def of_config(
+    def from_config(
         cls,
         config: Config,
         *,
@@ -40,7 +40,7 @@ class Applicant:
         encryption_key: str,
         certificate: str,
         node_data: Any,
-    ) -> Applicant:
+    ) -> NodeInfo:
         return cls(
             node_id,
             csr,
@@ -89,20 +89,20 @@ def write_row(tx: Tx, node_id: str, value: Mapping[str, Any]) -> None:
     write_json(tx, NODES, dict(value), node_id.encode())
 
 
-def admit(tx: Tx, applicant: Applicant, status: str, *, ledger_secret_seqno: int | None = None) -> None:
+def admit(tx: Tx, applicant: NodeInfo, status: str, *, ledger_secret_seqno: int | None = None) -> None:
     value = applicant.row(status)
     if ledger_secret_seqno is not None:
         value["ledger_secret_seqno"] = ledger_secret_seqno
     write_row(tx, applicant.node_id, value)
 
 
-def trust_code(tx: Tx, applicant: Applicant) -> None:
+def trust_code(tx: Tx, applicant: NodeInfo) -> None:
     """Let nodes that run the same executable join."""
     tx.put(VIRTUAL_HOST_DATA, quote.claims(applicant.quote_info)["host_data"].encode(), bytes(8))
     tx.put(VIRTUAL_MEASUREMENTS, quote.MEASUREMENT.encode(), b'"AllowedToJoin"')
 
 
-def refused_quote(tx: Tx, applicant: Applicant) -> str | None:
+def refused_quote(tx: Tx, applicant: NodeInfo) -> str | None:
     """Return why the node's code is not allowed to join, or None if it is allowed (CCF facts §3)."""
     try:
         claims = quote.claims(applicant.quote_info)
@@ -152,7 +152,7 @@ def set_endorsed_certificate(tx: Tx, node_id: str, pem: str) -> None:
     tx.put(ENDORSED_CERTIFICATES, node_id.encode(), pem.encode())
 
 
-def shown(node_id: str, value: Mapping[str, Any], *, primary: bool, last_written: int) -> dict[str, Any]:
+def format_row(node_id: str, value: Mapping[str, Any], *, primary: bool, last_written: int) -> dict[str, Any]:
     """Format a row as `/node/network/nodes` returns it (CCF facts §1.1)."""
     return {
         "last_written": last_written,

@@ -95,7 +95,7 @@ class Participation:
         """Become the primary as the first node of a service, and append the transaction that creates the service."""
         self._raft.become_primary(view, self._now())
         txid = self._replicate(self._replica.prepare(create, view, chunk_before=chunk_before))
-        self._settle()
+        self._handle_raft_events()
         return txid
 
     def follow(self) -> None:
@@ -106,21 +106,21 @@ class Participation:
         """Append the writes of a transaction as the primary. Raises raft.NotLeader."""
         txid = self._replicate(self._replica.prepare(tx, self._raft.view))
         self._sign_if_many()
-        self._settle()
+        self._handle_raft_events()
         return txid
 
     def hand_over(self) -> None:
         """Nominate a successor if this node is the primary."""
         self._raft.nominate_successor()
 
-    def pending_node_asks(self, node_id: str) -> None:
-        self._pending.asks(node_id, self._now())
+    def record_join_request(self, node_id: str) -> None:
+        self._pending.record_request(node_id, self._now())
 
-    def put_off_signatures(self) -> None:
-        """Suspend timed signatures until `sign_again` is called."""
+    def suspend_signatures(self) -> None:
+        """Suspend timed signatures until `resume_signatures` is called."""
         self._signs = False
 
-    def sign_again(self) -> None:
+    def resume_signatures(self) -> None:
         """Resume timed signatures."""
         self._signs = True
 
@@ -138,7 +138,7 @@ class Participation:
         except raft_messages.BadMessage:
             return
         self._raft.receive(sender, message, self._now())
-        self._settle()
+        self._handle_raft_events()
 
     async def run(self) -> None:
         """Run the timers until the task is cancelled."""
@@ -152,7 +152,7 @@ class Participation:
                 self._sign_if_due()
                 self._remove_expired_nodes()
                 next_check = self._next_check()
-            self._settle()
+            self._handle_raft_events()
 
     def _next_check(self) -> float:
         since = self._now() - self._signed_at
@@ -182,7 +182,7 @@ class Participation:
     def _replicate(self, entry: Entry) -> TxID:
         return self._raft.replicate(entry.raw, self._now())
 
-    def _settle(self) -> None:
+    def _handle_raft_events(self) -> None:
         """Handle Raft's events, including any new events that this causes."""
         while events := self._raft.take_events():
             for event in events:
@@ -205,7 +205,7 @@ class Participation:
         self._snapshots.complete(committed)
         if not self._raft.is_leader:
             return
-        for seqno, state in self._snapshots.to_prove(committed).items():
+        for seqno, state in self._snapshots.pop_committed_states(committed).items():
             writes, digest = snapshotter.evidence(seqno, state)
             txid = self._replicate(self._replica.prepare_claim(writes, self._raft.view, digest))
             self._snapshots.write(seqno, txid.seqno, state)

@@ -44,7 +44,7 @@ class PrivateRecovery:
         if node.can_write():
             self._open()
 
-    async def open_again(self) -> None:
+    async def retry_opening(self) -> None:
         """As a new primary, repeat an opening that an election rolled back. Only some CCF versions do this."""
         node = self._node
         waiting = service_status(node.store.begin()) == "WaitingForRecoveryShares"

@@ -39,9 +39,9 @@ TxStatus = Literal["Unknown", "Pending", "Committed", "Invalid"]
 
 MAX_BATCH_ENTRIES = 200
 MAX_BATCH_BYTES = 256 * 1024
-MAX_BATCHES_AT_ONCE = 16
+MAX_BATCHES_PER_SEND = 16
 """The limit for one follower in one round. Acknowledgements and heartbeats trigger the remaining batches."""
-PROMPT_BYTES = 20_000
+IMMEDIATE_SEND_BYTES = 20_000
 """A leader does not wait for the next heartbeat once it has this much to replicate."""
 
 
@@ -193,7 +193,7 @@ class Raft:
         self._view = 0
         self._last = log.last
         self._commit = log.last
-        self._history = ViewHistory.of_log(log.last, log.view_at)
+        self._history = ViewHistory.from_log(log.last, log.view_at)
         self._committable: deque[int] = deque()  # signatures after the commit point
         self._configurations: list[Configuration] = []
         self._known_nodes = nodes or {}
@@ -351,7 +351,7 @@ class Raft:
         if self.is_leader:
             if now >= self._heartbeat_at:
                 self._send_to_all()
-            if not all(self._hears_quorum(one) for one in self._configurations):
+            if not all(self._has_responsive_quorum(one) for one in self._configurations):
                 self._become_follower()
         elif self._may_stand_for_election() and now >= self._election_at:
             if self._pre_votes:
@@ -374,7 +374,7 @@ class Raft:
 
     def nominate_successor(self) -> None:
         """If this node is the leader, ask the most up-to-date peer to call an election."""
-        successor = max(self._peers, key=self._fitness, default=None) if self.is_leader else None
+        successor = max(self._peers, key=self._successor_rank, default=None) if self.is_leader else None
         if successor is not None:
             self._send(successor, ProposeRequestVote(self._view))
 
@@ -392,7 +392,7 @@ class Raft:
             raise EntryRejected(f"{appended.txid} in view {self._view} after {self._last}")
         self._record(appended)
         self._unsent_bytes += len(entry)
-        if self._unsent_bytes >= PROMPT_BYTES:
+        if self._unsent_bytes >= IMMEDIATE_SEND_BYTES:
             self._send_to_all()
         if not self._others():
             self._advance_commit()
@@ -507,7 +507,7 @@ class Raft:
         self._heartbeat_at = self._now + self._message_timeout
         self._unsent_bytes = 0
         for node in list(self._peers):
-            self._send_entries(node, MAX_BATCHES_AT_ONCE)
+            self._send_entries(node, MAX_BATCHES_PER_SEND)
 
     def _send_entries(self, node: str, batches: int) -> None:
         """Send the entries that the node has not been sent yet, or a heartbeat if there are none."""
@@ -572,7 +572,7 @@ class Raft:
         held = sorted(self._last if node == self.node_id else self._peers[node].matched for node in configuration.nodes)
         return held[(len(held) - 1) // 2]
 
-    def _hears_quorum(self, configuration: Configuration) -> bool:
+    def _has_responsive_quorum(self, configuration: Configuration) -> bool:
         heard = sum(
             node == self.node_id or self._now - self._peers[node].last_ack < self._election_timeout
             for node in configuration.nodes
@@ -772,6 +772,6 @@ class Raft:
         self._leadership = Leadership.NONE
         self._leader = None
 
-    def _fitness(self, node: str) -> tuple[int, int]:
+    def _successor_rank(self, node: str) -> tuple[int, int]:
         latest = max((one.seqno for one in self._configurations if node in one.nodes), default=0)
         return self._peers[node].matched, latest

@@ -30,7 +30,7 @@ class Receipt(Protocol):
         """The claims digest in hex."""
         ...
 
-    def is_of(self, service: str) -> bool:
+    def matches_service(self, service: str) -> bool:
         """Return whether the receipt was signed for the service that has this PEM certificate."""
         ...
 
@@ -45,7 +45,7 @@ class NodeReceipt:
     def claims(self) -> str:
         return str(self.parts["leaf_components"]["claims_digest"])
 
-    def is_of(self, service: str) -> bool:
+    def matches_service(self, service: str) -> bool:
         certificate, issuer = (x509.load_pem_x509_certificate(pem.encode()) for pem in (self.parts["cert"], service))
         try:
             certificate.verify_directly_issued_by(issuer)
@@ -64,11 +64,11 @@ class ServiceReceipt:
     def claims(self) -> str:
         return self.signed.proven()[0].hex()
 
-    def is_of(self, service: str) -> bool:
+    def matches_service(self, service: str) -> bool:
         key = x509.load_pem_x509_certificate(service.encode()).public_key()
-        if not isinstance(key, ec.EllipticCurvePublicKey) or not self.signed.is_of(key):
+        if not isinstance(key, ec.EllipticCurvePublicKey) or not self.signed.matches_service(key):
             return False
-        return self.signed.holds(self.signed.proven()[1], key)
+        return self.signed.verifies(self.signed.proven()[1], key)
 
 
 def read(data: bytes) -> Receipt:

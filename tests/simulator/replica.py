@@ -171,7 +171,7 @@ class Replica:
         if raw is not None:
             info = json.loads(raw)
             # Ignore the rows of earlier services that this one was recovered from.
-            if self.service is not None and self.service.is_of(info["cert"]):
+            if self.service is not None and self.service.matches_service(info["cert"]):
                 self.service.certificate = info["cert"]
                 self._observer.service_committed(info["status"], info["cert"])
         evidence = writes.get(SNAPSHOT_EVIDENCE, {}).get(SINGLETON)

@@ -40,11 +40,11 @@ class Signed:
         """The TxID of the entry that holds the signature."""
         return str(self.header["ccf.v1"]["txid"])
 
-    def is_of(self, key: ec.EllipticCurvePublicKey) -> bool:
+    def matches_service(self, key: ec.EllipticCurvePublicKey) -> bool:
         """Return whether the header's key ID is that of `key`."""
         return bool(self.header.get(_KID) == _kid(key))
 
-    def holds(self, root: bytes, key: ec.EllipticCurvePublicKey) -> bool:
+    def verifies(self, root: bytes, key: ec.EllipticCurvePublicKey) -> bool:
         return cose.is_signed(self.protected, root, self.signature, key, cose.HASHES[_ALGORITHMS[key.curve.name]])
 
     def receipt(self, leaf: tuple[bytes, str, bytes], path: Iterable[tuple[bool, bytes]]) -> bytes:

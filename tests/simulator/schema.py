@@ -228,30 +228,32 @@ _ALL: Mapping[str, Any] = {
 @cache
 def schema_of(version: Version) -> Mapping[str, Any]:
     """Return the schema that a node of this version accepts."""
-    known: Mapping[str, Any] = _known(_ALL, "", version)
+    known: Mapping[str, Any] = _supported_schema(_ALL, "", version)
     return known
 
 
-def _known(schema: Any, path: str, version: Version) -> Any:
+def _supported_schema(schema: Any, path: str, version: Version) -> Any:
     """Return the part of the schema at `path` that `version` knows."""
     match schema:
         case Open(fields):
-            return Open(_known(fields, path, version))
+            return Open(_supported_schema(fields, path, version))
         case MapOf(value):
-            return MapOf(_known(value, f"{path}.*", version))
+            return MapOf(_supported_schema(value, f"{path}.*", version))
         case ListOf(item):
-            return ListOf(_known(item, path, version))
+            return ListOf(_supported_schema(item, path, version))
         case Null(inner):
-            return Null(_known(inner, path, version))
+            return Null(_supported_schema(inner, path, version))
         case OneOf(values):
-            return OneOf(tuple(one for one in values if _knows(version, f"{path}={one}")))
+            return OneOf(tuple(one for one in values if _supports(version, f"{path}={one}")))
         case dict():
             inside = {key: f"{path}.{key.removesuffix('!')}".lstrip(".") for key in schema}
-            return {key: _known(schema[key], at, version) for key, at in inside.items() if _knows(version, at)}
+            return {
+                key: _supported_schema(schema[key], at, version) for key, at in inside.items() if _supports(version, at)
+            }
     return schema
 
 
-def _knows(version: Version, path: str) -> bool:
+def _supports(version: Version, path: str) -> bool:
     return path not in CONFIGURATION or version.has(CONFIGURATION[path])
 
 

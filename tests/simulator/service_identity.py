@@ -20,7 +20,7 @@ class ServiceIdentity:
         key = KeyPair.generate(curve)
         return cls(key, identity.service_certificate(key, subject, starting_now(days)))
 
-    def is_of(self, certificate_pem: str) -> bool:
+    def matches_service(self, certificate_pem: str) -> bool:
         """True if the certificate is for this service's key."""
         return identity.certificate_key(certificate_pem) == self.key.public_der
 

@@ -58,7 +58,7 @@ Accepts = Callable[[Receipt, int], bool]
 """Takes a receipt and the seqno of its snapshot, and returns whether the receipt belongs to the right service."""
 
 
-def of_anybody(_receipt: Receipt, _seqno: int) -> bool:
+def accept_any_receipt(_receipt: Receipt, _seqno: int) -> bool:
     return True
 
 
@@ -116,7 +116,7 @@ def committed(directory: Path) -> list[tuple[int, Path]]:
     return [(int(name[1]), it) for it in paths if (name := _COMMITTED.fullmatch(it.name)) and it.stat().st_size]
 
 
-def newest(directories: Iterable[Path], build: Build, accepts: Accepts = of_anybody) -> Snapshot | None:
+def newest(directories: Iterable[Path], build: Build, accepts: Accepts = accept_any_receipt) -> Snapshot | None:
     """Return the usable snapshot with the highest seqno, if there is one.
 
     Raises NodeExit if a newer snapshot is unusable and this build does not fall back to an older one.
@@ -133,7 +133,7 @@ def newest(directories: Iterable[Path], build: Build, accepts: Accepts = of_anyb
     return None
 
 
-def read(data: bytes, name: str, accepts: Accepts = of_anybody) -> Snapshot:
+def read(data: bytes, name: str, accepts: Accepts = accept_any_receipt) -> Snapshot:
     """Parse and verify the content of a snapshot file. Raises UnprovenSnapshot or BrokenSnapshot."""
     try:
         size = entry_size(data)

@@ -53,7 +53,7 @@ class Snapshotter:
         self._taken.clear()
         self._proven.clear()
 
-    def to_prove(self, committed: int) -> dict[int, bytes]:
+    def pop_committed_states(self, committed: int) -> dict[int, bytes]:
         """Remove and return the captured states that are committed, by seqno. Each needs an evidence transaction."""
         found = {seqno: state for seqno, state in self._taken.items() if seqno <= committed}
         for seqno in found:

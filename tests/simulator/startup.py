@@ -19,7 +19,7 @@ from simulator.config import (
     StartCommand,
 )
 from simulator.exits import BAD_START, NodeExit, abort
-from simulator.files import dumping
+from simulator.files import handling_write_errors
 from simulator.gov_tables import SERVICE_INFO, read_json
 from simulator.identity import KeyPair, Validity
 from simulator.join_client import Joiner
@@ -164,7 +164,7 @@ async def recover(node: SimulatedNode, command: RecoverCommand) -> None:
     await participation.run()
 
 
-def _newest_snapshot(node: SimulatedNode, accepts: Accepts = snapshots.of_anybody) -> Snapshot | None:
+def _newest_snapshot(node: SimulatedNode, accepts: Accepts = snapshots.accept_any_receipt) -> Snapshot | None:
     config = node.config
     also = () if config.read_only_snapshots is None else (config.read_only_snapshots,)
     found = snapshots.newest((config.snapshots_directory, *also), config.build, accepts)
@@ -175,11 +175,11 @@ def _newest_snapshot(node: SimulatedNode, accepts: Accepts = snapshots.of_anybod
 
 def _is_endorsed(node: SimulatedNode, previous: str, receipt: Receipt, seqno: int) -> bool:
     """Return whether a snapshot belongs to the service that is being recovered, or to one of its predecessors."""
-    if receipt.is_of(previous):
+    if receipt.matches_service(previous):
         return True
     if not node.config.build.has(Behaviour.FOLLOWS_SERVICES_TO_SNAPSHOT):
         return False
-    return any(receipt.is_of(one) for one in services_before(node.replica.ledger, previous, after=seqno))
+    return any(receipt.matches_service(one) for one in services_before(node.replica.ledger, previous, after=seqno))
 
 
 def fetcher(node: SimulatedNode, how: SnapshotFetch, service_certificate: str) -> Fetcher:
@@ -191,7 +191,7 @@ def fetcher(node: SimulatedNode, how: SnapshotFetch, service_certificate: str) -
         tls.client_context(service_certificate),
         config.snapshots_directory,
         config.file_mode,
-        (lambda receipt, _: receipt.is_of(service_certificate)) if verifies else snapshots.of_anybody,
+        (lambda receipt, _: receipt.matches_service(service_certificate)) if verifies else snapshots.accept_any_receipt,
         node.log,
     )
 
@@ -205,7 +205,7 @@ def read_json_file(path: Path) -> Any:
 
 def _new_service(node: SimulatedNode, subject: str, days: int) -> ServiceIdentity:
     service = ServiceIdentity.create(subject, days, node.config.node_certificate.curve)
-    with dumping(node.config.service_certificate_file, service.certificate, node.config.build):
+    with handling_write_errors(node.config.service_certificate_file, service.certificate, node.config.build):
         node.config.service_certificate_file.write_text(service.certificate)
     return service
 

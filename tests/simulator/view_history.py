@@ -15,7 +15,7 @@ class ViewHistory:
         self._starts: list[TxID] = []
 
     @classmethod
-    def of_log(cls, last: int, view_at: Callable[[int], int]) -> ViewHistory:
+    def from_log(cls, last: int, view_at: Callable[[int], int]) -> ViewHistory:
         """Build the history of a log with the entries 1..`last`. A binary search calls `view_at` for only a few."""
         history = cls()
         seqno = 1

@@ -142,7 +142,7 @@ class SingleNode:
     def vote(self, member: GeneratedMember, proposal_id: str, source: str = messages.YES) -> Response:
         return self.post(messages.ballot(member, proposal_id, source, created_at=NOW))
 
-    def passed(self, members: list[GeneratedMember], *actions: messages.Action) -> dict[str, Any]:
+    def pass_proposal(self, members: list[GeneratedMember], *actions: messages.Action) -> dict[str, Any]:
         """Propose, vote yes until the proposal is accepted, and return the last response."""
         answer: dict[str, Any] = body(self.propose(members[0], *actions))
         for member in members:
@@ -152,9 +152,9 @@ class SingleNode:
         assert answer["proposalState"] == "Accepted"
         return answer
 
-    def opened(self, members: list[GeneratedMember]) -> None:
+    def open_service(self, members: list[GeneratedMember]) -> None:
         self.activate(*members)
-        self.passed(members, messages.transition_service_to_open(self.service_certificate))
+        self.pass_proposal(members, messages.transition_service_to_open(self.service_certificate))
 
     def read(self, table: str, key: bytes = bytes(8)) -> Any:
         return read_json(self.store.begin(), table, key)

@@ -18,13 +18,13 @@ JOURNAL = {one["name"]: (FIXTURES / "app" / one["file"]).read_text() for one in 
 @pytest.fixture
 def node() -> SingleNode:
     node = SingleNode([MEMBER])
-    node.opened([MEMBER])
+    node.open_service([MEMBER])
     return node
 
 
 @pytest.fixture
 def with_journal(node: SingleNode) -> SingleNode:
-    node.passed([MEMBER], messages.set_js_app(BUNDLE["metadata"], JOURNAL))
+    node.pass_proposal([MEMBER], messages.set_js_app(BUNDLE["metadata"], JOURNAL))
     return node
 
 
@@ -63,7 +63,7 @@ def test_unsupported_http_method_returns_405(with_journal: SingleNode) -> None:
 
 
 def test_a_new_bundle_replaces_the_old(with_journal: SingleNode) -> None:
-    with_journal.passed([MEMBER], _one_endpoint("export function run (r) { return { body: r.params.id } }"))
+    with_journal.pass_proposal([MEMBER], _one_endpoint("export function run (r) { return { body: r.params.id } }"))
     answer = with_journal.request(Request("GET", "/app/thing/7"))
     assert (answer.status, answer.body, answer.headers["content-type"]) == (200, b"7", "text/plain")
     assert error(with_journal.request(_post("a", "1"))) == (404, "ResourceNotFound")
@@ -75,7 +75,7 @@ def test_script_exception_discards_the_writes(node: SingleNode) -> None:
         ccf.kv["things"].set(ccf.strToBuf("a"), ccf.strToBuf("b"));
         throw new TypeError("broken");
       }"""
-    node.passed([MEMBER], _one_endpoint(source))
+    node.pass_proposal([MEMBER], _one_endpoint(source))
     before = node.store.current
     answer = node.request(Request("GET", "/app/thing/7"))
     assert error(answer) == (500, "InternalError")
@@ -92,7 +92,7 @@ def test_an_application_writes_only_its_own_tables(node: SingleNode, table: str,
       export function run () {{
         ccf.kv["{table}"].set(ccf.strToBuf("a"), ccf.strToBuf("b"));
       }}"""
-    node.passed([MEMBER], _one_endpoint(source, mode=mode))
+    node.pass_proposal([MEMBER], _one_endpoint(source, mode=mode))
     assert error(node.request(Request("GET", "/app/thing/7"))) == (500, "InternalError")
 
 
@@ -101,6 +101,6 @@ def test_script_sets_the_status_headers_and_binary_body_of_the_response(node: Si
       export function run () {
         return { statusCode: 201, headers: { "X-Thing": 1 }, body: new Uint8Array([0, 255]).buffer };
       }"""
-    node.passed([MEMBER], _one_endpoint(source))
+    node.pass_proposal([MEMBER], _one_endpoint(source))
     answer = node.request(Request("GET", "/app/thing/7"))
     assert (answer.status, answer.body, answer.headers["x-thing"]) == (201, b"\x00\xff", "1")

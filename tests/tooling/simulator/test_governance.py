@@ -29,7 +29,7 @@ def node() -> SingleNode:
 
 @pytest.fixture
 def open_node(node: SingleNode) -> SingleNode:
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     node.activate(OPERATOR)
     return node
 
@@ -86,7 +86,7 @@ def test_responses_while_opening_a_service_match_the_real_ccf_recordings(node: S
 )
 def test_public_endpoints_return_the_recorded_response_shape(path: str) -> None:
     open_node = SingleNode(MEMBERS)
-    open_node.opened(MEMBERS)
+    open_node.open_service(MEMBERS)
     recorded = _recorded("service Open, three nodes", path)[0]
     answer = open_node.get(path + MEMBERS[0].member_id if path.endswith("/") else path)
     assert answer.status == recorded["status"]
@@ -174,9 +174,9 @@ def test_failed_apply_writes_nothing(open_node: SingleNode) -> None:
 
 
 def test_resolving_a_proposal_removes_earlier_resolved_proposals(open_node: SingleNode) -> None:
-    first = open_node.passed(MEMBERS, _data("a"))["proposalId"]
+    first = open_node.pass_proposal(MEMBERS, _data("a"))["proposalId"]
     still_open = body(open_node.propose(MEMBERS[0], _data("b")))["proposalId"]
-    second = open_node.passed(MEMBERS, _data("c"))["proposalId"]
+    second = open_node.pass_proposal(MEMBERS, _data("c"))["proposalId"]
     assert error(open_node.get(f"/gov/members/proposals/{first}")) == (404, "ProposalNotFound")
     listed = {p["proposalId"]: p["proposalState"] for p in body(open_node.get("/gov/members/proposals"))["value"]}
     assert listed == {still_open: "Open", second: "Accepted"}
@@ -300,7 +300,7 @@ def test_constitution_endpoint_returns_the_configured_script(node: SingleNode) -
 
 def test_a_member_added_later_gets_a_share_when_it_acknowledges(open_node: SingleNode) -> None:
     newcomer = generate_member("newcomer")
-    open_node.passed(MEMBERS, messages.set_member(newcomer.certificate_pem, newcomer.encryption_public_key_pem))
+    open_node.pass_proposal(MEMBERS, messages.set_member(newcomer.certificate_pem, newcomer.encryption_public_key_pem))
     share = f"/gov/recovery/encrypted-shares/{newcomer.member_id}"
     assert error(open_node.get(share)) == (404, "ResourceNotFound")
     open_node.activate(newcomer)
@@ -309,7 +309,7 @@ def test_a_member_added_later_gets_a_share_when_it_acknowledges(open_node: Singl
 
 def test_service_certificate_is_renewed_unless_the_validity_is_too_long(open_node: SingleNode) -> None:
     before = open_node.read(SERVICE_INFO)["cert"]
-    open_node.passed(MEMBERS, messages.set_service_certificate_validity(messages.certificate_time(NOW), 10))
+    open_node.pass_proposal(MEMBERS, messages.set_service_certificate_validity(messages.certificate_time(NOW), 10))
     assert open_node.read(SERVICE_INFO)["cert"] != before
     too_long = messages.set_service_certificate_validity(messages.certificate_time(NOW), 400)
     proposal_id = body(open_node.propose(MEMBERS[0], too_long))["proposalId"]

@@ -69,7 +69,7 @@ def test_gap_after_the_first_batch_drops_the_affected_batch_without_an_error(tmp
     service = WrittenService(tmp_path / "ledger")
     service.create()
     for last in (90, 172, 222, 260, 320):
-        service.business(last - service.store.current.seqno - 1)
+        service.write_transactions(last - service.store.current.seqno - 1)
         service.sign(end_chunk=True)
     service.close()
     (tmp_path / "ledger" / "ledger_223-260.committed").unlink()

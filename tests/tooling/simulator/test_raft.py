@@ -149,7 +149,7 @@ class TestReplication:
             looked_at.add(seqno)
             return views[seqno - 1]
 
-        history = ViewHistory.of_log(len(views), view_at)
+        history = ViewHistory.from_log(len(views), view_at)
         assert history.starts == (TxID(2, 1), TxID(4, 701), TxID(5, 702))
         assert len(looked_at) < 60
         assert [history.view_at(seqno) for seqno in (0, 1, 700, 701, 702, 1001)] == [0, 2, 2, 4, 5, 5]

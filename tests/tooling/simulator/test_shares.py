@@ -61,7 +61,7 @@ def test_stored_shares_have_the_same_format_as_in_a_real_ledger() -> None:
             history.observe(transaction.get_public_domain().get_seqno(), tables)
             real = tables.get(RECOVERY_SHARES, {}).get(bytes(8), real)
     node = SingleNode(MEMBERS)
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     written, recorded = node.read(RECOVERY_SHARES), json.loads(real or b"")
     assert set(written) == set(recorded)
     for one in (written, recorded):
@@ -80,15 +80,15 @@ def _journal(node: SingleNode, key: bytes, value: bytes) -> None:
 def _recovering(threshold: int) -> SingleNode:
     """Return a recovered service that waits for shares. It has one private entry before a rekey, and one after."""
     node = SingleNode(MEMBERS, threshold=threshold)
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     _journal(node, b"a", b"first secret")
-    node.passed(MEMBERS, messages.trigger_ledger_rekey())
+    node.pass_proposal(MEMBERS, messages.trigger_ledger_rekey())
     _journal(node, b"b", b"second secret")
     node.sign()
     node.rekeyed.clear()
     previous = node.restart_in_recovery()
     assert node.store.begin().get("journal", b"a") is None
-    node.passed(MEMBERS, messages.transition_service_to_open(node.service_certificate, previous))
+    node.pass_proposal(MEMBERS, messages.transition_service_to_open(node.service_certificate, previous))
     assert node.read(SERVICE_INFO)["status"] == "WaitingForRecoveryShares"
     return node
 
@@ -136,7 +136,7 @@ def test_second_recovery_decrypts_entries_from_before_the_first() -> None:
     _journal(node, b"c", b"third secret")
     node.sign()
     previous = node.restart_in_recovery()
-    node.passed(MEMBERS, messages.transition_service_to_open(node.service_certificate, previous))
+    node.pass_proposal(MEMBERS, messages.transition_service_to_open(node.service_certificate, previous))
     assert node.post(_share_message(node, MEMBERS[1])).status == 200
     node.read_private_ledger()
     read = node.store.begin()
@@ -162,14 +162,14 @@ def test_wrong_share_clears_all_submitted_shares_and_allows_a_retry() -> None:
 
 def test_shares_before_the_members_accepted_the_recovery_are_refused() -> None:
     node = SingleNode(MEMBERS)
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     node.restart_in_recovery()
     assert error(node.post(_share_message(node, MEMBERS[0]))) == (403, "ServiceNotWaitingForRecoveryShares")
 
 
 def test_opening_a_recovered_service_fails_without_the_previous_identity() -> None:
     node = SingleNode(MEMBERS)
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     node.restart_in_recovery()
     action = messages.transition_service_to_open(node.service_certificate)
     proposal_id = body(node.propose(MEMBERS[0], action))["proposalId"]

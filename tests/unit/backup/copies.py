@@ -74,5 +74,5 @@ def written_on(volume: Path, generation: int = 0) -> Iterator[WrittenService]:
 
 def chunk(service: WrittenService, transactions: int = 20) -> None:
     """Write `transactions` more transactions, then close and commit the chunk."""
-    service.business(transactions)
+    service.write_transactions(transactions)
     service.sign(end_chunk=True)

@@ -75,7 +75,7 @@ def _pending_signer_with_certificate(service: OldService, other: Signer) -> None
 
 def _removed_signer(service: OldService, other: Signer) -> None:
     service.write(_node_row(other, "Trusted"))
-    service.nodes({other.node_id: None})
+    service.set_node_statuses({other.node_id: None})
     service.sign_as(other)
 
 

@@ -22,7 +22,7 @@ class Volume:
         self.service.create()
         self.service.service_status("Open")
         for last in SIGNED:
-            self.service.business(last - self.service.store.current.seqno - 1)
+            self.service.write_transactions(last - self.service.store.current.seqno - 1)
             self.service.sign(end_chunk=last in ends)
 
     def recover(self, after: int, *, closed: bool, up_to: int = 0) -> None:
@@ -36,7 +36,7 @@ class Volume:
         service.store = Store(self.service.store.secrets)
         service.recover()
         service.service_status("Open")
-        service.business(max(3, up_to - after - 3))
+        service.write_transactions(max(3, up_to - after - 3))
         service.sign(end_chunk=closed)
         service.ledger.complete_recovery()
         service.close()

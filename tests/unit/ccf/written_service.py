@@ -65,7 +65,7 @@ class WrittenService:
     ) -> None:
         directory.parent.mkdir(parents=True, exist_ok=True)
         self.ledger = LedgerDirectory(directory, ancestors, chunk_size=chunk_size)
-        self.store = Store(LedgerSecrets(), takes_forgeries=True)
+        self.store = Store(LedgerSecrets(), accepts_forgeries=True)
         self.store.secrets.add(1, new_key())
         self.view = 2
         self.recovery_count = 0
@@ -121,7 +121,7 @@ class WrittenService:
             writes[CERTIFICATES] = {self.node_id.encode(): self._node_certificate.encode()}
         self.write(writes, flags)
 
-    def nodes(self, changes: dict[str, str | None]) -> None:
+    def set_node_statuses(self, changes: dict[str, str | None]) -> None:
         """Set the status of rows in the nodes table. None deletes a row."""
         rows: dict[bytes, bytes | None] = {
             node.encode(): None if status is None else json.dumps({"status": status}).encode()
@@ -134,10 +134,12 @@ class WrittenService:
         self.store.apply(entry.raw)
         self.ledger.append(entry.raw)
 
-    def business(self, count: int) -> None:
+    def write_transactions(self, count: int) -> None:
         """Write `count` private application transactions."""
         for number in range(count):
             self.write({"app.records": {b"key": b"%d" % number}})
+
+    business = write_transactions  # tests/fixtures/releases/generate.py calls this name in every release.
 
     def fill(self, size: int) -> None:
         """Write about `size` bytes of large transactions in committed files."""

@@ -20,7 +20,7 @@ from ccf_operator.stage.joining import HistoryRequest, Part, Receive
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from members import generate_member
-from unit.stage.transfers import Carried, from_nobody
+from unit.stage.transfers import VolumeTransfer, no_transfer
 from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, put_ledger, silent, with_snapshots
 
 INTACT = survey([LEDGERS / "damaged" / "intact" / "ledger"])
@@ -38,7 +38,7 @@ def start_from_snapshot(directory: Path) -> tuple[Path, Path]:
     source, target = directory / "source", directory / "target"
     with_snapshots(source)
     target.mkdir()
-    assert stage(target, joiner_plan(), silent, receive=Carried(source)).snapshot == 167
+    assert stage(target, joiner_plan(), silent, receive=VolumeTransfer(source)).snapshot == 167
     shutil.copy(source / "gen-0" / "ledger" / "ledger_168", target / "gen-0" / "ledger")
     return source, target
 
@@ -53,7 +53,7 @@ def test_joiner_starts_from_a_snapshot_and_the_backfill_completes_its_ledger(tmp
     assert names(target / "gen-0" / "history") == set()
     assert not survey(ledger_directories(target, [0])).sound
 
-    run_backfill(target, Carried(source))
+    run_backfill(target, VolumeTransfer(source))
     assert names(target / "gen-0" / "history") == COMMITTED
     found = survey(ledger_directories(target, [0]))
     assert (found.sound, found.last_signed) == (True, INTACT.last_signed)
@@ -65,11 +65,11 @@ def test_snapshot_not_signed_by_the_service_is_accepted_only_with_the_ledger_tha
     with_snapshots(tmp_path / "source")
     (target := tmp_path / "target").mkdir()
     another = generate_member("another").certificate_pem
-    assert stage(target, joiner_plan(another), silent, receive=Carried(tmp_path / "source")).snapshot == 167
+    assert stage(target, joiner_plan(another), silent, receive=VolumeTransfer(tmp_path / "source")).snapshot == 167
     assert names(target / "gen-0" / "history") == COMMITTED
 
     before = fingerprints(target)
-    run_backfill(target, from_nobody)
+    run_backfill(target, no_transfer)
     assert fingerprints(target) == before
 
 
@@ -79,7 +79,7 @@ def test_joiner_skips_a_damaged_snapshot(tmp_path: Path) -> None:
     content[100] ^= 1
     newest.write_bytes(content)
     (target := tmp_path / "target").mkdir()
-    assert stage(target, joiner_plan(), silent, receive=Carried(tmp_path / "source")).snapshot == 42
+    assert stage(target, joiner_plan(), silent, receive=VolumeTransfer(tmp_path / "source")).snapshot == 42
 
 
 def test_staging_fails_when_the_snapshot_fits_on_the_volume_but_the_ledger_does_not(
@@ -88,12 +88,12 @@ def test_staging_fails_when_the_snapshot_fits_on_the_volume_but_the_ledger_does_
     snapshot = with_snapshots(tmp_path / "source") / "snapshots" / "snapshot_167_174.committed"
     (target := tmp_path / "target").mkdir()
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=snapshot.stat().st_size + 1000))
-    assert stage(target, joiner_plan(), silent, receive=Carried(tmp_path / "source")).outcome is Outcome.NO_ROOM
+    assert stage(target, joiner_plan(), silent, receive=VolumeTransfer(tmp_path / "source")).outcome is Outcome.NO_ROOM
 
 
 def test_backfill_needs_no_sender_when_the_node_started_without_a_snapshot(tmp_path: Path) -> None:
     assert stage(tmp_path, joiner_plan(), silent).snapshot is None
-    run_backfill(tmp_path, from_nobody)
+    run_backfill(tmp_path, no_transfer)
 
 
 @pytest.mark.parametrize(
@@ -103,17 +103,17 @@ def test_files_that_do_not_prove_the_snapshot_are_not_moved_into_the_history(tmp
     source, target = start_from_snapshot(tmp_path)
     put_ledger(tmp_path / "damaged", 0, f"damaged/{fixture}")
     with pytest.raises(NotFilled):
-        run_backfill(target, Carried(tmp_path / "damaged"))
+        run_backfill(target, VolumeTransfer(tmp_path / "damaged"))
     assert names(target / "gen-0" / "history") <= {INCOMING}
 
-    run_backfill(target, Carried(source))
+    run_backfill(target, VolumeTransfer(source))
     assert names(target / "gen-0" / "history") == COMMITTED
 
 
 def test_backfill_rejects_the_ledger_of_another_service(tmp_path: Path, wording) -> None:
     source, target = start_from_snapshot(tmp_path)
     with pytest.raises(NotFilled) as refused:
-        run_backfill(target, Carried(source), joiner_plan(joins="ab" * 32))
+        run_backfill(target, VolumeTransfer(source), joiner_plan(joins="ab" * 32))
     assert str(refused.value) == wording
 
 
@@ -133,7 +133,7 @@ def test_interrupted_backfill_resumes_after_the_files_that_it_received(
         shutil.copy(chunk, history / INCOMING / "history")
     for chunk in chunks[3 - moved :]:
         shutil.copy(chunk, history)
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     run_backfill(target, carried)
     assert carried.asked == HistoryRequest(after, 167, part=Part.CHUNKS, evidence=174)
     assert names(history) == COMMITTED
@@ -143,7 +143,7 @@ def test_backfill_fails_when_the_snapshot_is_missing(tmp_path: Path, wording) ->
     source, target = start_from_snapshot(tmp_path)
     (target / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
     with pytest.raises(NotFilled) as refused:
-        run_backfill(target, Carried(source))
+        run_backfill(target, VolumeTransfer(source))
     assert str(refused.value) == wording
 
 
@@ -151,7 +151,7 @@ def test_next_joiner_reuses_the_files_that_a_backfill_received(tmp_path: Path) -
     source, target = start_from_snapshot(tmp_path)
     (received := target / "gen-0" / "history" / INCOMING / "history").mkdir(parents=True)
     shutil.copy(source / "gen-0" / "ledger" / "ledger_1-42.committed", received)
-    carried, history = Carried(source), {"leastSnapshot": 1, "joins": INTACT.service_key}
+    carried, history = VolumeTransfer(source), {"leastSnapshot": 1, "joins": INTACT.service_key}
     assert stage(target, plan(1, "Join", history=history), silent, receive=carried).snapshot == 167
     assert carried.asked == HistoryRequest(42, 1)
     assert (names(target / "gen-0" / "history"), names(target / "gen-1" / "history")) == (set(), COMMITTED)
@@ -169,5 +169,5 @@ def test_backfill_command_reports_a_full_disk(tmp_path: Path, monkeypatch: pytes
         code = main(["backfill", "--progress=127.0.0.1:0", *(f"--{key}={value}" for key, value in given.items())])
     told = parse_report((tmp_path / "log").read_text())
     assert (code, told and told.outcome) == (ExitCode.NO_ROOM, Outcome.NO_ROOM)
-    run_backfill(target, Carried(source))
+    run_backfill(target, VolumeTransfer(source))
     assert names(target / "gen-0" / "history") == COMMITTED

@@ -16,7 +16,7 @@ from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import survey_and_checkpoint, survey_on_volume, survey_with_comparison_deadline
-from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent
+from unit.stage.volumes import flip_bit, plan, put_ledger, silent
 
 FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
 """All committed files except the last, which is always verified again."""
@@ -71,7 +71,7 @@ def test_verification_time_advances_only_after_the_comparer_succeeds(tmp_path: P
 
 
 def test_flipped_bit_is_detected_by_the_comparer_and_by_later_surveys(tmp_path: Path, ledger: Path, wording) -> None:
-    lose_a_bit(ledger / SECOND, SAMPLE)
+    flip_bit(ledger / SECOND, SAMPLE)
     assert stage_and_get_survey(tmp_path, 1, {"compareMs": 0}).sound
     code, said = run_comparer(tmp_path)
     assert code == 1
@@ -93,6 +93,6 @@ def test_comparer_fails_without_a_list_of_files(tmp_path: Path) -> None:
 
 
 def test_damaged_ledger_leaves_no_files_to_compare(tmp_path: Path, ledger: Path) -> None:
-    lose_a_bit(ledger / "ledger_116-167.committed", 1000)
+    flip_bit(ledger / "ledger_116-167.committed", 1000)
     found = stage_and_get_survey(tmp_path, 1, {"compareMs": 0})
     assert (found.sound, found.uncompared_bytes) == (False, 0)

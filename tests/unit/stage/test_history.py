@@ -80,7 +80,7 @@ def test_proven_snapshot_of_an_earlier_service_is_not_used(tmp_path: Path, statu
     """The candidate would exit if it started from this snapshot (CCF facts §14.1)."""
     real = LEDGERS / "damaged"
     with written_on(tmp_path) as service:
-        service.business(41 - service.store.current.seqno)
+        service.write_transactions(41 - service.store.current.seqno)
         service.sign(end_chunk=True)
         evidence = {"hash": survey([real / "intact" / "ledger"]).snapshots[42], "version": 42}
         service.write({SNAPSHOT_EVIDENCE: {SINGLETON_KEY: json.dumps(evidence).encode()}})

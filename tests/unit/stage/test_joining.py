@@ -26,12 +26,12 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.transfer import Receiver, TransferFailed
 from unit.ccf.written_service import WrittenService
-from unit.stage.transfers import Carried, from_nobody
+from unit.stage.transfers import VolumeTransfer, no_transfer
 from unit.stage.volumes import (
     COMMITTED,
     LEDGERS,
     fingerprints,
-    lose_a_bit,
+    flip_bit,
     names,
     plan,
     put_ledger,
@@ -62,7 +62,7 @@ def target(tmp_path: Path) -> Path:
     return volume
 
 
-def stage_joiner(volume: Path, generation: int, history: dict[str, Any], receive: Any = from_nobody) -> Report:
+def stage_joiner(volume: Path, generation: int, history: dict[str, Any], receive: Any = no_transfer) -> Report:
     return stage(volume, plan(generation, "Join", history={"leastSnapshot": 1, **history}), silent, receive=receive)
 
 
@@ -105,7 +105,7 @@ def test_local_ledger_that_does_not_match_the_plan_is_not_used(target: Path, his
 
 
 def test_empty_volume_receives_the_snapshot_and_all_earlier_files(source: Path, target: Path) -> None:
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     report = stage_joiner(target, 0, NO_LEDGER, carried)
     assert carried.failure is None
     assert (report.outcome, report.snapshot, carried.asked) == (Outcome.STAGED, 167, HistoryRequest(0, 1))
@@ -119,7 +119,7 @@ def test_volume_with_a_partial_ledger_receives_only_the_missing_files(source: Pa
     shutil.rmtree(old / "snapshots")
     (old / "ledger" / "ledger_116-167.committed").unlink()
     (old / "ledger" / "ledger_168").unlink()
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     report = stage_joiner(target, 1, OWN_LEDGER, carried)
     assert (report.snapshot, carried.asked) == (167, HistoryRequest(115, 1))
     linked = {path.name for path in (target / "gen-1" / "history").iterdir() if path.stat().st_nlink > 1}
@@ -140,7 +140,7 @@ def test_volume_that_missed_a_recovery_reuses_its_part_of_the_recovered_ledger(
     source: Path, target: Path, until: str | None, after: int
 ) -> None:
     with_snapshots(target)
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     report = stage_joiner(target, 1, {**MISSED_RECOVERY, "until": until}, carried)
     assert (report.snapshot, carried.asked) == (167, HistoryRequest(after, 1))
     assert names(target / "gen-1" / "history") == COMMITTED
@@ -150,7 +150,7 @@ def test_volume_that_missed_a_recovery_reuses_its_part_of_the_recovered_ledger(
 def test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice(tmp_path: Path) -> None:
     with_snapshots(source := tmp_path / "source")
     with_snapshots(target := tmp_path / "target")
-    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, VolumeTransfer(source)).snapshot == 167
     assert hard_linked(target / "gen-1" / "history") == COMMITTED
 
 
@@ -158,7 +158,7 @@ def test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice(tmp_path
 def test_local_files_of_another_ledger_are_not_added_to_the_history(source: Path, target: Path, fixture: str) -> None:
     old = put_ledger(target, 0, fixture)
     before = fingerprints(old)
-    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, VolumeTransfer(source)).snapshot == 167
     assert (names(target / "gen-1" / "history"), hard_linked(target / "gen-1" / "history")) == (COMMITTED, set())
     assert fingerprints(old) == before
 
@@ -167,12 +167,12 @@ def test_valid_local_file_with_the_right_name_from_another_ledger_is_replaced(so
     other = WrittenService(target / "gen-0" / "ledger")
     other.create()
     other.open()
-    other.business(39)
+    other.write_transactions(39)
     other.sign(end_chunk=True)
     other.close()
     assert "ledger_1-42.committed" in names(target / "gen-0" / "ledger")
     sent = BreaksAt("none")
-    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source, on_file=sent)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, VolumeTransfer(source, on_file=sent)).snapshot == 167
     assert sent.sent.index("ledger_43-115.committed") < sent.sent.index("ledger_1-42.committed"), "it was tried"
     assert (names(target / "gen-1" / "history"), hard_linked(target / "gen-1" / "history")) == (COMMITTED, set())
 
@@ -181,7 +181,7 @@ def test_local_files_after_the_snapshot_are_not_added_to_the_history(tmp_path: P
     with_snapshots(source := tmp_path / "source")
     with_snapshots(target := tmp_path / "target")
     (source / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
-    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 42
+    assert stage_joiner(target, 1, MISSED_RECOVERY, VolumeTransfer(source)).snapshot == 42
     assert names(target / "gen-1" / "history") == {"ledger_1-42.committed"}
 
 
@@ -203,7 +203,9 @@ def test_all_files_are_sent_when_the_local_chunk_boundaries_differ(source: Path,
     merge_chunks(old, 1, 42, 115)
     (old / "ledger_116-167.committed").unlink()
     assert (
-        stage_joiner(target, 1, {**MISSED_RECOVERY, "leastSnapshot": 167, "required": True}, Carried(source)).snapshot
+        stage_joiner(
+            target, 1, {**MISSED_RECOVERY, "leastSnapshot": 167, "required": True}, VolumeTransfer(source)
+        ).snapshot
         == 167
     )
     assert names(target / "gen-1" / "history") == {"ledger_1-42.committed", "ledger_43-167.committed"}
@@ -218,7 +220,7 @@ def test_volume_that_missed_a_recovery_reuses_nothing_without_a_sender(target: P
 
 def test_damaged_local_file_is_replaced_by_the_sender(source: Path, target: Path) -> None:
     put_ledger(target, 0, "damaged/committed-chunk-bits-flipped")
-    assert stage_joiner(target, 1, MISSED_RECOVERY, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, MISSED_RECOVERY, VolumeTransfer(source)).snapshot == 167
     assert survey(ledger_directories(target, [1])).last_signed == TxID(2, 167)
 
 
@@ -229,7 +231,7 @@ def test_transfer_succeeds_despite_files_left_by_a_broken_connection(source: Pat
         for name in ("ledger_43-115.committed", "ledger_116-167.committed"):
             shutil.copy(source / "gen-0" / "ledger" / name, generation / "evidence")
         shutil.copy(source / "gen-0" / "snapshots" / "snapshot_42_45.committed", generation / "snapshots")
-        return Carried(source)(request, generation)
+        return VolumeTransfer(source)(request, generation)
 
     assert stage_joiner(target, 0, NO_LEDGER, receive).snapshot == 167
     assert names(target / "gen-0" / "history") == COMMITTED
@@ -277,13 +279,13 @@ def test_received_file_gets_its_final_name_only_when_complete(
     """The pod can be killed at any time, and the next joiner assumes that a file with its final name is complete."""
     monkeypatch.setattr(durable_files, "PIECE", 1 << 12)
     reading = PartialFileDetector(source / "gen-0", target / "gen-0")
-    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, reading=reading)).snapshot == 167
+    assert stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source, reading=reading)).snapshot == 167
     assert reading.cut_off == set()
 
 
 def test_only_missing_files_are_sent_after_a_broken_connection(source: Path, target: Path) -> None:
     breaks = BreaksAt("ledger_116-167.committed")
-    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, on_file=breaks, senders=2)).snapshot == 167
+    assert stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source, on_file=breaks, senders=2)).snapshot == 167
     assert breaks.sent.count("ledger_1-42.committed") == 1
     assert names(target / "gen-0" / "history") == COMMITTED
 
@@ -293,19 +295,19 @@ def test_files_that_will_be_replaced_count_as_free_space(
 ) -> None:
     room = used_bytes(source) + 4096
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=room - used_bytes(target)))
-    report = stage_joiner(target, 0, NO_LEDGER, Carried(source, on_file=BreaksAt("ledger_168"), senders=2))
+    report = stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source, on_file=BreaksAt("ledger_168"), senders=2))
     assert (report.error, report.snapshot) == (None, 167)
 
 
 def test_repeated_joiner_failures_do_not_accumulate_files(source: Path, target: Path) -> None:
     taken = []
     for generation in range(3):
-        breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
+        breaks = VolumeTransfer(source, on_file=BreaksAt("ledger_168"), patience=1)
         assert stage_joiner(target, generation, {**NO_LEDGER, "required": True}, breaks).outcome is Outcome.NO_SNAPSHOT
         taken.append(used_bytes(target) - used_bytes(target / "verified"))
     assert taken[2] - taken[0] < 4096
     last = BreaksAt("none")
-    assert stage_joiner(target, 3, NO_LEDGER, Carried(source, on_file=last)).snapshot == 167
+    assert stage_joiner(target, 3, NO_LEDGER, VolumeTransfer(source, on_file=last)).snapshot == 167
     assert set(last.sent) == {"snapshot_167_174.committed", "ledger_168"}
 
 
@@ -324,7 +326,7 @@ def killed_joiner_generation(source: Path, target: Path) -> Path:
 
 def test_files_of_a_killed_joiner_are_removed_except_for_complete_history(source: Path, target: Path) -> None:
     generation = killed_joiner_generation(source, target)
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     assert (stage_joiner(target, 1, NO_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
     assert names(generation) == {"manifest.json", "ledger", "snapshots", "history"}
     assert names(generation / "snapshots") == set()
@@ -343,7 +345,7 @@ def test_cleanup_keeps_a_generation_that_a_node_needs(source: Path, target: Path
     else:
         history = OWN_LEDGER
     before = fingerprints(generation)
-    stage_joiner(target, 1, history, Carried(source))
+    stage_joiner(target, 1, history, VolumeTransfer(source))
     assert fingerprints(generation) == before
 
 
@@ -353,7 +355,7 @@ def test_partial_file_from_an_earlier_operator_version_is_received_again(source:
     (generation / "history" / "ledger_116-167.committed.part").rename(
         generation / "history" / "ledger_116-167.committed"
     )
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     assert (stage_joiner(target, 1, NO_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(115, 1))
 
 
@@ -362,10 +364,10 @@ def test_files_that_a_failed_joiner_added_to_its_local_ledger_are_not_sent_again
     shutil.rmtree(old / "snapshots")
     (old / "ledger" / "ledger_116-167.committed").unlink()
     (old / "ledger" / "ledger_168").unlink()
-    breaks = Carried(source, on_file=BreaksAt("ledger_168"), patience=1)
+    breaks = VolumeTransfer(source, on_file=BreaksAt("ledger_168"), patience=1)
     failed = stage_joiner(target, 1, {**OWN_LEDGER, "required": True}, breaks)
     assert failed.outcome is Outcome.NO_SNAPSHOT
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     assert (stage_joiner(target, 2, OWN_LEDGER, carried).snapshot, carried.asked) == (167, HistoryRequest(167, 1))
 
 
@@ -378,10 +380,10 @@ def test_joiner_keeps_its_own_snapshot_and_history_when_the_received_evidence_is
     data = bytearray(tail.read_bytes())
     data[len(data) // 2] ^= 1
     tail.write_bytes(data)
-    senders = iter([Carried(source), *([Carried(source)] if comes_again else [])])
+    senders = iter([VolumeTransfer(source), *([VolumeTransfer(source)] if comes_again else [])])
 
     def receive(request: HistoryRequest, generation: Path) -> bool:
-        return next(senders, from_nobody)(request, generation)
+        return next(senders, no_transfer)(request, generation)
 
     report = stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": 43}, receive)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 42)
@@ -396,7 +398,7 @@ def test_file_that_is_committed_during_the_transfer_is_still_sent(source: Path, 
         if (ledger / "ledger_168").exists():
             (ledger / "ledger_168").rename(ledger / "ledger_168-183.committed")
 
-    carried = Carried(source, on_file=close)
+    carried = VolumeTransfer(source, on_file=close)
     assert (stage_joiner(target, 0, NO_LEDGER, carried).snapshot, carried.failure) == (167, None)
 
 
@@ -404,20 +406,20 @@ def test_previous_snapshot_is_sent_when_the_newest_is_unreadable(source: Path, t
     newest = next((source / "gen-0" / "snapshots").glob("snapshot_167_*"))
     newest.unlink()
     newest.symlink_to("/proc/sys/vm/drop_caches")  # a regular file that not even root may read
-    assert stage_joiner(target, 0, NO_LEDGER, Carried(source, patience=5)).snapshot == 42
+    assert stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source, patience=5)).snapshot == 42
 
 
 def test_previous_snapshot_is_sent_when_the_newest_is_damaged(source: Path, target: Path) -> None:
     newest = source / "gen-0" / "snapshots" / "snapshot_167_174.committed"
     newest.write_bytes(newest.read_bytes()[:-1])
-    report = stage_joiner(target, 0, {**NO_LEDGER, "required": True}, Carried(source))
+    report = stage_joiner(target, 0, {**NO_LEDGER, "required": True}, VolumeTransfer(source))
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, 42)
     assert names(target / "gen-0" / "history") == {"ledger_1-42.committed"}
 
 
 def test_history_of_an_earlier_joiner_is_not_sent_again(source: Path, target: Path) -> None:
-    stage_joiner(target, 0, NO_LEDGER, Carried(source))
-    again = Carried(source)
+    stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source))
+    again = VolumeTransfer(source)
     assert (stage_joiner(target, 1, NO_LEDGER, again).snapshot, again.asked) == (167, HistoryRequest(167, 1))
     assert {path.stat().st_nlink for path in (target / "gen-1" / "history").iterdir()} == {2}
 
@@ -426,8 +428,8 @@ def test_corrupted_history_of_an_earlier_joiner_is_sent_again(source: Path, targ
     """The volume's checkpoint does not show the damage. A backup may have found it, so the plan has no lineage."""
     with_snapshots(target)
     assert stage_joiner(target, 1, OWN_LEDGER).snapshot == 167
-    lose_a_bit(target / "gen-1" / "history" / "ledger_43-115.committed", SAMPLE)
-    carried = Carried(source)
+    flip_bit(target / "gen-1" / "history" / "ledger_43-115.committed", SAMPLE)
+    carried = VolumeTransfer(source)
     assert stage_joiner(target, 2, NO_LEDGER, carried).snapshot == 167
     assert survey([target / "gen-2" / "history"]).sound
     assert carried.asked == HistoryRequest(42, 1)
@@ -437,7 +439,7 @@ def test_earlier_history_from_another_ledger_is_replaced(source: Path, target: P
     given = target / "gen-0" / "history"
     given.mkdir(parents=True)
     shutil.copy(LEDGERS / "divergent" / "n0" / "ledger" / "ledger_1-52.committed", given)
-    assert stage_joiner(target, 1, NO_LEDGER, Carried(source)).snapshot == 167
+    assert stage_joiner(target, 1, NO_LEDGER, VolumeTransfer(source)).snapshot == 167
     assert names(target / "gen-1" / "history") == COMMITTED
 
 
@@ -446,7 +448,9 @@ def test_old_local_snapshot_is_used_only_if_no_newer_snapshot_is_available(
     source: Path, target: Path, recent: int, snapshot: int
 ) -> None:
     (with_snapshots(target) / "snapshots" / "snapshot_167_174.committed").unlink()
-    assert stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": recent}, Carried(source)).snapshot == snapshot
+    assert (
+        stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": recent}, VolumeTransfer(source)).snapshot == snapshot
+    )
     assert stage_joiner(target, 2, {**OWN_LEDGER, "recentSnapshot": recent}).snapshot == 42
     assert names(target / "gen-2" / "history") == {"ledger_1-42.committed"}
 
@@ -460,7 +464,7 @@ def test_staging_without_a_sender_fails_only_if_a_snapshot_is_required(target: P
 
 
 def test_transfer_ends_without_error_when_the_sender_has_no_suitable_snapshot(source: Path, target: Path) -> None:
-    carried = Carried(source)
+    carried = VolumeTransfer(source)
     report = stage_joiner(target, 0, {**NO_LEDGER, "leastSnapshot": 168}, carried)
     assert (report.snapshot, carried.failure) == (None, None)
 
@@ -473,16 +477,16 @@ def test_received_files_that_fail_verification_are_removed(tmp_path: Path) -> No
     data = bytearray(damaged.read_bytes())
     data[len(data) // 2] ^= 1
     damaged.write_bytes(data)
-    assert stage_joiner(target, 0, NO_LEDGER, Carried(source)).snapshot is None
+    assert stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source)).snapshot is None
     assert (names(target / "gen-0" / "history"), names(target / "gen-0" / "snapshots")) == (set(), set())
 
 
 def test_received_ledger_of_another_service_is_rejected(source: Path, target: Path) -> None:
-    assert stage_joiner(target, 0, {"joins": "ab" * 32}, Carried(source)).snapshot is None
+    assert stage_joiner(target, 0, {"joins": "ab" * 32}, VolumeTransfer(source)).snapshot is None
 
 
 def test_sender_with_the_wrong_token_is_rejected(source: Path, target: Path) -> None:
-    carried = Carried(source, known="another", patience=0.5)
+    carried = VolumeTransfer(source, known="another", patience=0.5)
     assert stage_joiner(target, 0, NO_LEDGER, carried).snapshot is None
     assert isinstance(carried.failure, TransferFailed)
 
@@ -491,7 +495,7 @@ def test_lack_of_disk_space_is_reported_before_any_history_is_received(
     source: Path, target: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=1000))
-    report = stage_joiner(target, 0, NO_LEDGER, Carried(source))
+    report = stage_joiner(target, 0, NO_LEDGER, VolumeTransfer(source))
     assert report.outcome is Outcome.NO_ROOM
     assert "1,000" in report.error
     assert (report.missing_bytes or 0) > 0

@@ -20,12 +20,12 @@ from simulator.ledger_file import LedgerFile
 from unit.stage.volumes import (
     fail_on_reading,
     fingerprints,
-    lose_a_bit,
+    flip_bit,
     names,
     plan,
     put_ledger,
     silent,
-    surveyed,
+    surveyed_files,
     with_snapshots,
 )
 
@@ -55,7 +55,7 @@ def test_report_lists_proven_and_unproven_snapshots(volume: Path) -> None:
 
 def test_recovery_after_a_scrub_verifies_only_the_newest_files(volume: Path) -> None:
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
-    assert surveyed(volume, plan(1)) == ["ledger_116-167.committed", "ledger_168"]
+    assert surveyed_files(volume, plan(1)) == ["ledger_116-167.committed", "ledger_168"]
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_corruption_after_verification_is_detected_by_a_sample_or_a_full_read(
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     second = volume / "gen-0" / "ledger" / "ledger_43-115.committed"
     assert second.stat().st_size > SAMPLES * SAMPLE
-    lose_a_bit(second, offset)
+    flip_bit(second, offset)
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=2, whole=whole), silent)
     assert (found.damage is not None) is is_found
 

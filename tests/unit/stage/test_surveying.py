@@ -19,7 +19,7 @@ from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import CHECKPOINT_MAX_AGE, survey_all_bytes, survey_and_checkpoint, survey_on_volume
-from unit.stage.volumes import lose_a_bit, plan, put_ledger, silent, surveyed, with_snapshots
+from unit.stage.volumes import flip_bit, plan, put_ledger, silent, surveyed_files, with_snapshots
 
 SECOND = "ledger_43-115.committed"
 """A file that is longer than its samples, and not the last committed one."""
@@ -35,7 +35,7 @@ def test_second_candidate_verifies_only_the_newest_files_and_counts_all_reads_as
     reports = [stage(tmp_path, plan(1), silent, first), stage(tmp_path, plan(2), silent, second)]
     assert reports[0].survey == reports[1].survey
     assert first.done == second.done == second.total == ledger_size(tmp_path)
-    assert surveyed(tmp_path, plan(3)) == ["ledger_116-167.committed", "ledger_168"]
+    assert surveyed_files(tmp_path, plan(3)) == ["ledger_116-167.committed", "ledger_168"]
 
 
 @pytest.mark.parametrize(
@@ -50,7 +50,7 @@ def test_candidate_detects_a_bit_flipped_after_verification(tmp_path: Path, name
     """Otherwise CCF would start from a snapshot after the damage, and the volume could win against an intact one."""
     ledger = with_snapshots(tmp_path) / "ledger"
     survey_and_checkpoint(tmp_path, read_lineage([ledger]), silent, Reading())
-    lose_a_bit(ledger / name, offset)
+    flip_bit(ledger / name, offset)
     report = stage(tmp_path, plan(1, history={"leastSnapshot": 1}), silent)
     assert report.survey is not None
     assert (report.survey.sound, report.snapshot) == (False, None)
@@ -72,7 +72,7 @@ def test_corruption_found_by_a_candidate_is_detected_by_later_surveys(tmp_path: 
     ledger = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
     lineage = read_lineage([ledger])
     survey_and_checkpoint(tmp_path, lineage, silent, Reading())
-    lose_a_bit(ledger / SECOND, SAMPLE)
+    flip_bit(ledger / SECOND, SAMPLE)
     assert survey_on_volume(tmp_path, lineage, silent, Reading()).sound
     with suppress(Killed):
         stage(tmp_path, plan(1), say)
@@ -99,7 +99,7 @@ def test_checkpoint_without_full_file_digests_is_ignored(tmp_path: Path) -> None
     body = json.dumps({**note, "version": 3, "files": [file[:4] for file in note["files"]]}).encode()
     kept.write_bytes(hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
     assert read_verified(tmp_path).skipped == 0
-    assert surveyed(tmp_path, plan(1)) == [file.path.name for file in (*lineage.committed, *lineage.tail)]
+    assert surveyed_files(tmp_path, plan(1)) == [file.path.name for file in (*lineage.committed, *lineage.tail)]
 
 
 @pytest.mark.parametrize("wrong", [b"", b"{}", b"x" * 1000], ids=["empty", "no digest", "garbage"])

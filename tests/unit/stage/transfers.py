@@ -12,11 +12,11 @@ from ccf_operator.stage.transfer import Receiver, TransferFailed, send
 from unit.stage.volumes import silent
 
 
-def from_nobody(_request: HistoryRequest, _generation: Path) -> bool:
+def no_transfer(_request: HistoryRequest, _generation: Path) -> bool:
     return False
 
 
-class Carried:
+class VolumeTransfer:
     """Receives history from `source`, which a thread sends. The sender makes up to `senders` attempts."""
 
     def __init__(

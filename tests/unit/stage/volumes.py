@@ -75,7 +75,7 @@ def silent(_event: str, **_facts: object) -> None:
     """Discard a progress event."""
 
 
-def lose_a_bit(path: Path, offset: int) -> None:
+def flip_bit(path: Path, offset: int) -> None:
     """Flip one bit, as a faulty disk can. The size and the modification time do not change."""
     content, times = bytearray(path.read_bytes()), path.stat()
     content[offset] ^= 1
@@ -83,7 +83,7 @@ def lose_a_bit(path: Path, offset: int) -> None:
     os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
 
 
-def surveyed(volume: Path, plan: StagePlan) -> list[object]:
+def surveyed_files(volume: Path, plan: StagePlan) -> list[object]:
     """Stage a plan, and return the names of the files whose entries were read."""
     said: list[tuple[str, object]] = []
     stage(volume, plan, lambda event, **facts: said.append((event, facts.get("file"))))

@@ -158,7 +158,7 @@ async def test_members_open_a_service_and_change_it(wording) -> None:
 
 async def test_members_recover_a_service() -> None:
     node = _node(threshold=2)
-    node.opened(MEMBERS)
+    node.open_service(MEMBERS)
     node.sign()
     previous = node.restart_in_recovery()
     async with serving(node) as (_, client):

@@ -21,14 +21,14 @@ from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import lose_a_bit
+from unit.stage.volumes import flip_bit
 
 LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
 
 
 def write_chunks(service: WrittenService, count: int) -> None:
     for _ in range(count):
-        service.business(3)
+        service.write_transactions(3)
         service.sign(end_chunk=True)
 
 
@@ -37,7 +37,7 @@ def service(tmp_path: Path) -> WrittenService:
     """Return a running service that has seven committed files in the directory `ledger`."""
     service = WrittenService(tmp_path / "ledger")
     service.create()
-    service.nodes({"b": "Trusted"})
+    service.set_node_statuses({"b": "Trusted"})
     service.service_status("Open")
     write_chunks(service, 7)
     return service
@@ -64,7 +64,7 @@ def test_resumed_survey_skips_verified_files_and_matches_a_full_survey(
 ) -> None:
     verified = load(dump(survey_lineage(ledger(tmp_path)).verified))
     write_chunks(service, more)
-    service.nodes({"c": "Trusted"})
+    service.set_node_statuses({"c": "Trusted"})
     service.sign()
     lineage = ledger(tmp_path)
     found, read = resumed(lineage, verified)
@@ -97,7 +97,7 @@ def test_corrupted_file_is_read_again_although_its_metadata_is_unchanged(
     lineage = ledger(tmp_path)
     verified = survey_lineage(lineage).verified
     third = lineage.committed[2].path
-    lose_a_bit(third, third.stat().st_size // 2)
+    flip_bit(third, third.stat().st_size // 2)
     found, read = resumed(lineage, verified)
     assert third.name in read
     assert not found.sound
@@ -122,7 +122,7 @@ def test_sample_digest_of_a_large_file_detects_changes_only_within_the_samples(
     path = tmp_path / "ledger_1-9.committed"
     path.write_bytes(bytes(MIB))
     before = digest_samples(path, MIB)
-    lose_a_bit(path, offset)
+    flip_bit(path, offset)
     assert (digest_samples(path, MIB) != before) is is_noticed
 
 

@@ -76,7 +76,7 @@ def test_a_signed_ledger_with_a_large_public_entry_is_sound(tmp_path, nodes) -> 
     service = WrittenService(tmp_path)
     service.create()
     service.write({"public:app": {b"a": bytes(3 * BLOCK), b"b": None}, "private": {b"a": bytes(2 * BLOCK)}, **nodes})
-    service.business(3)
+    service.write_transactions(3)
     service.sign(end_chunk=True)
     service.close()
     found = survey([tmp_path])

@@ -58,7 +58,7 @@ def test_a_checkpoint_from_an_earlier_operator_is_still_used(tmp_path: Path) -> 
 def test_a_trusted_node_can_sign_with_its_own_certificate_before_one_is_recorded(tmp_path: Path) -> None:
     service = OldService(tmp_path / "ledger")
     signer = service.new_signer()
-    service.nodes({signer.node_id: "Trusted"})
+    service.set_node_statuses({signer.node_id: "Trusted"})
     service.sign_as(signer, with_certificate=True)
     service.close()
     found = survey([tmp_path / "ledger"])

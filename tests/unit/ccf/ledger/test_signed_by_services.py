@@ -30,9 +30,9 @@ def write_service(directory: Path, mode: SignMode) -> WrittenService:
     service.open()
     for _ in range(3):
         for last in (False, False, True):
-            service.business(2)
+            service.write_transactions(2)
             service.sign(end_chunk=last)
-    service.business(2)
+    service.write_transactions(2)
     service.sign()
     return service
 
@@ -40,7 +40,7 @@ def write_service(directory: Path, mode: SignMode) -> WrittenService:
 @MODES
 def test_ledger_verifies_in_every_signing_mode(tmp_path: Path, mode: SignMode) -> None:
     service = write_service(tmp_path / "ledger", mode)
-    service.business(3)
+    service.write_transactions(3)
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.last_entry) == (TxID(2, 32), TxID(2, 35))
@@ -93,7 +93,7 @@ def test_signature_from_another_service_or_for_another_entry_is_damage(
     tmp_path: Path, mode: SignMode, forge: Write, wording
 ) -> None:
     service = write_service(tmp_path / "ledger", mode)
-    service.business(2)
+    service.write_transactions(2)
     forge(service)
     service.close()
     found = survey([tmp_path / "ledger"])
@@ -113,7 +113,7 @@ def test_open_file_verifies_up_to_its_last_valid_signature(
     service.signer = WrittenService(tmp_path / "other" / "ledger", sign_mode=mode).signer
     for _ in range(forged):
         service.sign()
-    service.business(1)
+    service.write_transactions(1)
     service.close()
     with (tmp_path / "ledger" / "ledger_30").open("ab") as tail:
         tail.write(end)
@@ -144,7 +144,7 @@ def test_signature_is_rejected_if_its_node_is_trusted_only_later(tmp_path: Path)
     stranger = WrittenService(tmp_path / "other" / "ledger")
     service.signer = stranger.signer._replace(service_key=service.signer.service_key)
     service.sign()
-    service.nodes({stranger.node_id: "Trusted"})
+    service.set_node_statuses({stranger.node_id: "Trusted"})
     service.close()
     found = survey([tmp_path / "ledger"])
     assert (found.last_signed, found.sound) == (TxID(2, 32), False)
@@ -153,9 +153,9 @@ def test_signature_is_rejected_if_its_node_is_trusted_only_later(tmp_path: Path)
 def test_ledger_verifies_after_a_switch_to_cose_only_signatures(tmp_path: Path) -> None:
     service = write_service(tmp_path / "ledger", SignMode.DUAL)
     service.signer = service.signer._replace(mode=SignMode.COSE_ONLY)
-    service.business(2)
+    service.write_transactions(2)
     service.sign(end_chunk=True)
-    service.business(2)
+    service.write_transactions(2)
     service.sign()
     service.close()
     found = survey([tmp_path / "ledger"])

@@ -173,7 +173,7 @@ def test_a_forged_signature_in_the_tail_is_damage(tmp_path: Path, wording) -> No
     honest = service.signer
     other = WrittenService(tmp_path / "other" / "ledger")
     service.signer = honest._replace(node_key=other.signer.node_key)
-    service.business(2)
+    service.write_transactions(2)
     entry = service.store.prepare_signature(service.view, service.signer)
     service.ledger.append_signature(entry.raw)
     service.close()
@@ -197,11 +197,11 @@ def test_signature_from_an_unknown_node_is_damage(tmp_path: Path, wording) -> No
 def test_configurations_are_the_trusted_nodes_after_each_change(tmp_path: Path) -> None:
     service = WrittenService(tmp_path / "ledger")
     service.create()
-    service.nodes({"b": "Pending"})
-    service.nodes({"b": "Trusted", "c": "Trusted"})
+    service.set_node_statuses({"b": "Pending"})
+    service.set_node_statuses({"b": "Trusted", "c": "Trusted"})
     service.sign()
-    service.nodes({"b": "Retired"})
-    service.nodes({"b": None})
+    service.set_node_statuses({"b": "Retired"})
+    service.set_node_statuses({"b": None})
     service.close()
     found = survey([tmp_path / "ledger"])
     alone = frozenset({service.node_id})
@@ -217,7 +217,7 @@ def test_only_the_last_four_configurations_are_kept(tmp_path: Path) -> None:
     service = WrittenService(tmp_path / "ledger")
     service.create()
     for node in "bcdef":
-        service.nodes({node: "Trusted"})
+        service.set_node_statuses({node: "Trusted"})
     service.sign()
     service.close()
     assert [c.seqno for c in survey([tmp_path / "ledger"]).configurations] == [3, 4, 5, 6]
@@ -247,9 +247,9 @@ def recovered(tmp_path: Path) -> tuple[list[Path], WrittenService]:
     first.create()
     first.service_status("Open")
     first.sign(end_chunk=True)
-    first.business(5)
+    first.write_transactions(5)
     first.sign()
-    first.business(3)
+    first.write_transactions(3)
     first.close()
     ledgers[1].mkdir()
     shutil.copy(ledgers[0] / "ledger_4", ledgers[1] / "ledger_4")
@@ -274,7 +274,7 @@ def test_opened_recovery_verifies_when_its_files_keep_the_recovery_suffix(
     ledgers, service = recovered
     service.service_status("Open")
     service.sign(end_chunk=True)
-    service.business(2)
+    service.write_transactions(2)
     service.sign(commit=False)
     service.close()
     assert {p.name for p in ledgers[1].iterdir()} == {

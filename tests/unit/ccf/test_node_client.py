@@ -63,11 +63,12 @@ async def test_node_with_the_expected_id_is_queried(tmp_path: Path) -> None:
 
 
 async def test_state_with_a_node_id_that_differs_from_the_certificate_is_rejected(tmp_path: Path) -> None:
-    async with serve(tmp_path, from_table({"/node/state": (200, STATE % b"ef" * 32)})) as served:
+    async with serve(tmp_path, from_table({"/node/state": (200, STATE % (b"ef" * 32))})) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None)
         assert answers.node_id == served.node_id
         assert answers.state is None
         assert "/node/state" in answers.problem
+        assert "efefefef, which does not match its certificate" in answers.problem
 
 
 async def test_partial_results_are_kept_after_a_timeout(tmp_path: Path) -> None:

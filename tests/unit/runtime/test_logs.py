@@ -72,8 +72,11 @@ def test_messages_below_the_log_level_are_dropped() -> None:
     assert "whisper" in logged("logs.get('ours').debug('whisper')", level="debug")
 
 
-def test_console_format_includes_the_message() -> None:
-    assert "said" in logged("logs.get('ours').info('said')", form="console")
+def test_console_format_is_plain_text_with_the_message_and_its_fields() -> None:
+    output = logged("logs.get('ours').info('started', attempt=3)", form="console")
+
+    assert "started" in output
+    assert "attempt=3" in output
 
 
 @pytest.mark.parametrize("form", ["json", "console"])

@@ -115,9 +115,12 @@ def test_unfinished_snapshot_is_removed_once_a_later_snapshot_is_proven(volume: 
 
 
 def test_files_outside_the_writable_mount_are_unchanged(volume: Path, tmp_path: Path) -> None:
+    obsolete = Path("gen-0/snapshots/snapshot_13_20.committed")
+    (volume / obsolete).write_bytes(b"")
     before = fingerprints(volume / "gen-0")
-    (tmp_path / "writable").mkdir()
+    shutil.copytree(volume / obsolete.parent, tmp_path / "writable" / obsolete.parent)
     scrub(volume, tmp_path / "writable", ScrubOrder(0, keep_snapshots=1), silent)
+    assert not (tmp_path / "writable" / obsolete).exists()
     assert fingerprints(volume / "gen-0") == before
 
 
@@ -177,7 +180,10 @@ def test_no_generation_is_removed_when_the_current_ledger_is_damaged(tmp_path: P
                 path.unlink()
         before = fingerprints(volume / "gen-0")
         found = scrub(volume, volume, ScrubOrder(1, keep_snapshots=1, whole=True, remove=[0]), silent)
-        assert all(fact in (found.damage or "") for fact in facts)
+        if facts:
+            assert all(fact in (found.damage or "") for fact in facts)
+        else:  # An empty ledger has no damaged file to report, and no verified signature.
+            assert (found.damage, found.up_to, found.ledger_bytes) == (None, None, 0)
         assert found.removed == ()
         assert fingerprints(volume / "gen-0") == before
 

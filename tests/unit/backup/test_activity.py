@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
@@ -70,15 +71,24 @@ def test_restore_fails_at_the_deadline_when_the_storage_hangs(tmp_path: Path) ->
 
 def test_work_that_makes_progress_can_outlast_the_deadline() -> None:
     now = [0.0]
-    activity = Activity(silent, lambda: now[0])
+    caller, checked = threading.current_thread(), threading.Event()
+
+    def clock() -> float:
+        if threading.current_thread() is caller:
+            checked.set()
+        return now[0]
+
+    activity = Activity(silent, clock)
 
     def work() -> str:
         for _ in range(10):
-            now[0] += 50
+            now[0] += 0.008
+            checked.clear()
+            assert checked.wait(60), "the caller checks the deadline during each step"
             activity.advance()
         return "done"
 
-    assert run_with_deadline(work, activity, timedelta(seconds=60)) == "done"
+    assert run_with_deadline(work, activity, timedelta(seconds=0.01)) == "done"
 
 
 def test_exception_in_the_worker_thread_reaches_the_caller() -> None:

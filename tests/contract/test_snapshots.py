@@ -136,15 +136,15 @@ async def test_joiner_with_a_snapshot_beyond_the_end_of_the_ledger_stops_commits
         return len((await recovered.get("/node/consensus"))["details"]["configs"][-1]["nodes"]) == 2
 
     await until(counts)
-    before = (await recovered.get("/node/commit"))["transaction_id"]
-    await until(lambda: _signed_again(recovered, recovered.node.store.last_signed.seqno))
-    assert (await recovered.get("/node/commit"))["transaction_id"] == before
+    joined_at = (await recovered.get("/node/consensus"))["details"]["configs"][-1]["idx"]
+    await until(lambda: _has_signature_after(recovered, joined_at))
+    committed = (await recovered.get("/node/commit"))["transaction_id"]
+    assert int(committed.split(".")[1]) < joined_at
     assert await ahead.state() == "PartOfPublicNetwork"
 
 
-async def _signed_again(node: RunningNode, since: int) -> bool:
-    await node.ask("/node/network")
-    return node.node.store.last_signed.seqno >= since
+async def _has_signature_after(node: RunningNode, seqno: int) -> bool:
+    return bool((await node.get("/node/state"))["last_signed_seqno"] > seqno)
 
 
 @pytest.mark.parametrize("damage", ["a bit", "the end"])

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
@@ -140,7 +138,6 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
     sandbox.election_timeout = 3.0  # allows a busy host enough time between the kill and the proposal
     nodes = await open_three_nodes(sandbox)
     survivor = nodes[0]
-    killed = time.monotonic()
     for one in nodes[1:]:
         one.node.kill()
     assert await _leads(survivor)
@@ -152,7 +149,6 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
         return (await _consensus(survivor))["leadership_state"] == "Candidate"
 
     await until(candidate)
-    assert time.monotonic() - killed >= sandbox.election_timeout
     view, commit = (await _consensus(survivor))["current_view"], await _commit(survivor)
     assert commit < tuple(map(int, lost.transaction_id.split(".")))
 

@@ -157,11 +157,16 @@ async def test_unknown_keys_of_an_interface_are_tolerated(processes: Processes) 
 
 async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
     config = processes.sandbox.root / "late.json"
-    process = await processes.run("--config", str(config), "--config-timeout", "10s", "--check")
-    await asyncio.sleep(0.5)
-    assert process.returncode is None
-    processes.write(start_configuration(processes.sandbox, "127.0.0.1"), "late.json")
-    assert (await processes.ended(process)).code == 0
+    processes.write(start_configuration(processes.sandbox, "127.0.0.1"), "prepared.json")
+    # The file appears when the node pauses after its first failed read.
+    processes.program = [
+        "-c",
+        "import os, time; from simulator.command_line import main; "
+        "time.sleep = lambda _: os.rename('prepared.json', 'late.json'); main()",
+    ]
+    result = await processes.run_until_exit("--config", str(config), "--config-timeout", "60s", "--check")
+    assert result.code == 0
+    assert config.exists()
 
 
 async def test_node_exits_if_its_pid_file_already_exists(processes: Processes) -> None:

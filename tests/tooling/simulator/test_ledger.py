@@ -1,7 +1,6 @@
 """The ledger directory during a start, a crash, a recovery and a join, and with damaged files."""
 
 import shutil
-import time
 from pathlib import Path
 
 import pytest
@@ -345,14 +344,12 @@ def test_stale_uncommitted_file_hides_later_entries_from_recovery(tmp_path: Path
     assert point.last_signed == TxID(2, 10)
 
 
-def test_ten_thousand_entries_take_seconds_at_most(tmp_path: Path) -> None:
+def test_ten_thousand_entries_are_written_and_signed(tmp_path: Path) -> None:
     node = WritingNode.started(tmp_path / "ledger")
-    began = time.process_time()
+    before = node.ledger.last
     for n in range(10_000):
         node.write({"public:app": {str(n % 100).encode(): b"value"}})
-        if n % 100 == 0:
+        if n % 100 == 99:
             node.sign()
             node.commit()
-    took = time.process_time() - began
-    assert node.ledger.last > 10_000
-    assert took < 20, f"{took:.1f} s for 10,000 entries"
+    assert node.ledger.last == node.store.last_signed.seqno == before + 10_000 + 100

@@ -161,7 +161,7 @@ class Config:
     @property
     def file_mode(self) -> int:
         """The permission bits of the files that the node creates."""
-        return files.OWNER_ONLY_MODE if self.build.has(Behaviour.FILES_FOR_THE_OWNER_ALONE) else files.DEFAULT_MODE
+        return files.OWNER_ONLY_MODE if self.build.has(Behaviour.OWNER_ONLY_FILES) else files.DEFAULT_MODE
 
 
 def parse(text: str, base: Path = Path(), build: Build | None = None) -> Config:

@@ -364,7 +364,7 @@ class SimulatedNode:
             self.log(f"Service open at seqno {self.store.current.seqno}")
             self.user_frontend_open = True
             self.replica.ledger.complete_recovery()
-            if self.config.build.has(Behaviour.IDENTITY_HISTORY_IS_GIVEN_UP_INFERRED):
+            if self.config.build.has(Behaviour.IDENTITY_HISTORY_FETCH_STOPS_INFERRED):
                 service = read_json(self.store.begin(), SERVICE_INFO)
                 self.spawn(self.identity_history.fetch(self.ledger, service, self.config.identity_history_fetch))
 

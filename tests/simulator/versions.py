@@ -88,7 +88,7 @@ class Behaviour(enum.Enum):
     START_REFUSES_READ_ONLY_LEDGERS = _row(
         "`Start` ends if a read-only ledger directory holds anything", "#7355", since="7.0.0-dev6"
     )
-    FILES_FOR_THE_OWNER_ALONE = _row("ledger, snapshots, PID and certificates have mode 0600", "#7916", since="7.0.5")
+    OWNER_ONLY_FILES = _row("ledger, snapshots, PID and certificates have mode 0600", "#7916", since="7.0.5")
     COMMITTED_CHUNKS_ARE_SYNCED = _row(
         "a ledger file is synced before it gets the suffix `.committed`",
         "src/host/ledger.h of 7.0.17; earlier releases were not read",
@@ -215,7 +215,7 @@ class Behaviour(enum.Enum):
     RECOVERY_DELETES_OLD_NODES = _row("the rows of the nodes before; until then, they retire", "#8177", since="7.0.13")
     NEXT_PRIMARY_OPENS = _row("an opening that an election rolls back is done again", "#8450", since="7.0.18")
 
-    IDENTITY_HISTORY_IS_GIVEN_UP_INFERRED = _row(
+    IDENTITY_HISTORY_FETCH_STOPS_INFERRED = _row(
         "a node that has not found the identities of earlier services after `identity_history_fetch` answers 500 for "
         "their receipts from then on; before, it looks for ever",
         "#7922, which says 'an error'",

@@ -22,7 +22,7 @@ import typer.main
 import yaml
 
 from ccf_operator.cli import app as plugin
-from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.commands.status import Kubectl  # Its own module has another name in older releases.
 
 _PRESERVE = "x-kubernetes-preserve-unknown-fields"
 
@@ -240,7 +240,7 @@ def _key_paths(document: Any, path: str) -> Iterator[str]:
 
 def _document_keys(sources: dict[Path, str]) -> Iterator[str]:
     """Yield the keys of the plugin's dict literals. This covers the commands that need running nodes."""
-    trees = [ast.parse(text) for path, text in sources.items() if str(path.parent) in ("cli", "cli/commands")]
+    trees = [ast.parse(text) for path, text in sources.items() if path.parts[0] == "cli"]
     for node in (node for tree in trees for node in ast.walk(tree)):
         is_write = isinstance(node, ast.Call) and getattr(node.func, "id", None) == "write"
         returns = ast.unparse(node.returns) if isinstance(node, ast.FunctionDef) and node.returns else ""

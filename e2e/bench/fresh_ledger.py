@@ -1,7 +1,7 @@
 """`python -m e2e.bench.fresh_ledger [--size 1GB]`: measure a recovery that directly follows a burst of writes.
 
-The network has the default spec, and nothing waits for a scrub or requests a snapshot. It needs the local test cluster,
-and disk space for three copies of the ledger.
+The benchmark neither waits for a scrub nor requests a snapshot. The network has an operator member, which the operator
+needs to request snapshots before CCF 7.0.0. It needs the local test cluster, and disk space for three ledgers.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from e2e.bench.filled_network import fill_ledger, main, new_network
 from e2e.bench.long_ledger import describe, recover_empty_ledgers, timed_recovery
 from e2e.bench.milestones import Milestone
 from e2e.harness.environment import Environment
+from e2e.harness.operator_member import add_operator_member
 
 
 def measure(environment: Environment, size: int) -> Iterator[str]:
@@ -23,6 +24,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
     empty, summary = recover_empty_ledgers(environment)
     yield summary
     with new_network(environment) as network:
+        add_operator_member(network, environment)
         fill_ledger(network.open(), size)
         fresh = timed_recovery(network)
         yield f"freshly written: {describe(fresh)}"

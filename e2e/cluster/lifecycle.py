@@ -17,8 +17,8 @@ from e2e.cluster import (
     containers,
     control_plane,
     debian,
+    etcd_backups,
     machine,
-    memory,
     network,
     objects,
     pki,
@@ -92,7 +92,7 @@ def restart_kubelet(one: Machine) -> None:
 def save_objects(name: str) -> None:
     """Save a named backup of etcd. The API server is unavailable for a few seconds."""
     control_plane.stop_api_server()
-    memory.save(name)
+    etcd_backups.save(name)
     control_plane.start_api_server(ensure_binaries())
     _wait_for_api_server(administrator())
 
@@ -102,14 +102,14 @@ def restore_objects(name: str) -> None:
 
     Containers keep running until their kubelets receive the restored list of pods.
     """
-    memory.require(name)
+    etcd_backups.require(name)
     binaries = ensure_binaries()
     control_plane.stop_controllers()
     running = [one for one in machines() if machine.kubelet(one).pid is not None]
     for one in running:
         machine.stop_kubelet(one)
     control_plane.stop_api_server()
-    memory.restore(name)
+    etcd_backups.restore(name)
     control_plane.start_api_server(binaries)
     api = administrator()
     _wait_for_api_server(api)

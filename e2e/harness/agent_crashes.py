@@ -34,7 +34,7 @@ exec openssl "$@"
 
 
 class Crashes:
-    """Makes each agent die once at each of the `STEPS` that it reaches, from its next start."""
+    """Kills each agent once at each of the `STEPS` that it reaches, from its next start."""
 
     def __init__(self, agents: Sequence[Agent]) -> None:
         self._agents = agents

@@ -87,7 +87,7 @@ def test_recovery_uses_a_snapshot_after_the_volume_that_created_it_is_lost(
 
 
 def _verified_idle_network(network: NewNetwork) -> Network:
-    """A network whose candidates will compare nothing before they start. Its files are larger than their samples."""
+    """Return a scrubbed network that leaves all comparisons to helper pods, with files that samples do not cover."""
     bank = network(spec={**LONG, "recovery": {"compareBeforeStart": "0s"}, "storage": {"scrubInterval": "5s"}}).open()
     bank.write()
     lengthen_ledger(bank.interface(bank.primary()), 5 * SNAPSHOT_INTERVAL, SIZE)

@@ -86,7 +86,7 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
 def test_a_release_is_upgraded_by_its_own_documented_command(
     network: NewNetwork, environment: Environment, terminal: Terminal, tmp_path: Path, release: str
 ) -> None:
-    """The nodes keep running, a new node joins through them, and a recovery keeps what both kinds wrote."""
+    """The nodes keep running, a new node joins through them, and a recovery keeps every entry."""
     if os.environ.get("CCF_IMAGE"):
         pytest.skip(f"the releases need the simulator's image of CCF {OLD_RELEASE_CCF}")
     checkout = unpack(release, tmp_path)

@@ -74,7 +74,9 @@ async def test_corrupt_chunk_changes_the_name_of_the_recovery_chunk(sandbox: San
     assert f"ledger_{create}.recovery" not in names
 
 
-async def test_intact_ledger_continues_in_a_chunk_named_after_the_create_transaction(sandbox: Sandbox) -> None:
+async def test_recovery_of_an_intact_ledger_starts_a_chunk_at_the_first_seqno_of_the_new_service(
+    sandbox: Sandbox,
+) -> None:
     node = await sandbox.recover("r0", _previous("damaged/intact"), ledger=_ledger("damaged/intact"))
     await sandbox.serving(node)
     assert "ledger_184.recovery" in [one.name for one in node.ledger.iterdir()]

@@ -166,5 +166,5 @@ def test_the_internal_marker_covers_a_subtree_and_nothing_else():
 
 
 @EACH_CRD
-def test_a_definition_fits_in_the_annotation_that_kubectl_apply_writes(definition):
+def test_each_crd_fits_in_the_annotation_that_kubectl_apply_writes(definition):
     assert len(json.dumps(definition(), separators=(",", ":"))) < 256 * 1024

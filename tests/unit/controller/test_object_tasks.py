@@ -75,7 +75,7 @@ async def test_errors_are_logged_and_retried():
     assert [line["log_level"] for line in lines] == ["warning", "error"]
 
 
-async def test_closing_removes_a_worker_that_never_ran_and_starts_no_more():
+async def test_closing_removes_an_unstarted_worker_and_refuses_new_workers():
     tasks = ObjectTasks("backup")
     tasks.start_or_wake(KEY, lambda: worker(asyncio.Future))
     await tasks.close()

@@ -57,7 +57,9 @@ def test_other_content_is_left_to_the_reader_of_the_format(content) -> None:
 
 @pytest.mark.parametrize("command", ["Start", "Join", "Recover"])
 @pytest.mark.parametrize("generation", [1, 2])
-def test_stage_claims_nothing_on_a_newer_volume(volume, tmp_path, command, generation) -> None:
+def test_stage_refuses_a_volume_with_a_newer_layout_and_leaves_it_unchanged(
+    volume, tmp_path, command, generation
+) -> None:
     plan, log, before = tmp_path / "plan.json", tmp_path / "log", fingerprints(volume)
     plan.write_text(json.dumps(plan_json(generation, command)))
     code = main(["--plan", str(plan), "--volume", str(volume), "--termination-log", str(log)])

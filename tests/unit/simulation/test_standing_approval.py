@@ -228,13 +228,13 @@ def test_node_that_may_be_running_is_not_approved() -> None:
     assert_refused(history, "may still be running")
 
 
-def test_transaction_that_the_operator_saw_committed_is_not_given_up() -> None:
+def test_standing_approval_refuses_to_lose_a_commit_that_the_operator_saw() -> None:
     history = network()
     reboot(history, "m0", "m1", "m2", unsynced=1)
     assert_refused(history, "is known to be missing")
 
 
-def test_commit_that_is_reported_after_the_attempt_began_is_not_given_up() -> None:
+def test_standing_approval_refuses_to_lose_a_commit_reported_after_the_attempt_began() -> None:
     history = network()
     history.write()
     committed = history.ccf.answers(history.leader()).commit

@@ -66,7 +66,7 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
 
 
 def ensure_pods(draft: Draft) -> None:
-    """Request the node pods and helper pods that the status calls for, or shut them down.
+    """Request the node pods and helper pods that the status calls for.
 
     Also stop each joiner whose pod can no longer be created because the spec has changed since it was planned, and each
     candidate whose staged ledger may be out of date.

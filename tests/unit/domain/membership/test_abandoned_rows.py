@@ -57,7 +57,7 @@ def step_for(rows):
     return ask_to_remove_rows(ctx, ensure_nodes(ctx, view(ctx)))
 
 
-def test_members_are_not_asked_about_a_few_rows():
+def test_no_removal_is_proposed_for_only_a_few_abandoned_rows():
     rows = [row(name(number)) for number in range(ROWS_WORTH_A_VOTE - 1)]
     assert step_for(rows) is None
     assert row_removals(network(), "bank", UID, rows) == []

@@ -334,7 +334,7 @@ def test_survey_is_recorded_with_its_problems_truncated() -> None:
     assert of.survey.problems == ["x" * 200] * 4
 
 
-def test_the_detail_of_an_abort_says_what_happens_next(wording) -> None:
+def test_result_of_a_crashed_candidate_explains_what_happens_next(wording) -> None:
     found = judged(ended=ended_with(134, message="Failed to write entry to ledger"), of=candidate("a", survey=survey()))
     assert found is not None
     assert found.detail == wording

@@ -195,7 +195,7 @@ def test_recorded_volumes_without_a_service_or_nodes_are_treated_as_orphaned() -
     assert plan.status.volumes == []
 
 
-def test_attempt_in_an_otherwise_empty_status_is_ended_without_deleting_pods() -> None:
+def test_attempt_in_an_otherwise_empty_status_is_abandoned_without_deleting_pods() -> None:
     """A status without its service, volumes and nodes is treated as lost."""
     left = NetworkStatus(attempt=attempt(candidate("a")), counters=Counters(next_node=100, next_volume=100))
     name = f"bank-{UID[:5]}-0"

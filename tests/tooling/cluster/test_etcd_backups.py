@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from e2e.cluster import memory
+from e2e.cluster import etcd_backups
 from e2e.cluster.say import ClusterError
 
 
@@ -19,33 +19,33 @@ def etcd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_restore_discards_later_changes_and_can_be_repeated(etcd: Path) -> None:
     (etcd / "db").write_text("before")
-    memory.save("a")
+    etcd_backups.save("a")
     (etcd / "db").write_text("after")
     (etcd / "wal").write_text("after")
-    memory.restore("a")
+    etcd_backups.restore("a")
     assert {file.name: file.read_text() for file in etcd.iterdir()} == {"db": "before"}
     (etcd / "db").write_text("after")
-    memory.restore("a")
+    etcd_backups.restore("a")
     assert (etcd / "db").read_text() == "before", "what is kept stays kept"
 
 
 def test_saving_under_the_same_name_replaces_the_backup(etcd: Path) -> None:
     (etcd / "db").write_text("one")
-    memory.save("a")
+    etcd_backups.save("a")
     (etcd / "db").write_text("two")
-    memory.save("a")
-    memory.restore("a")
+    etcd_backups.save("a")
+    etcd_backups.restore("a")
     assert (etcd / "db").read_text() == "two"
 
 
 @pytest.mark.parametrize("name", ["", "..", "../etcd", "a/b", "-"])
 def test_invalid_backup_name_is_refused(etcd: Path, name: str) -> None:
     with pytest.raises(ClusterError, match="no name"):
-        memory.save(name)
+        etcd_backups.save(name)
 
 
 def test_restoring_a_missing_backup_fails_and_changes_nothing(etcd: Path) -> None:
     (etcd / "db").write_text("now")
     with pytest.raises(ClusterError, match="nothing is kept as b"):
-        memory.restore("b")
+        etcd_backups.restore("b")
     assert (etcd / "db").read_text() == "now"

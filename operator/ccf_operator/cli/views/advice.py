@@ -71,10 +71,13 @@ def with_flags(command: str, namespace: str, flags: Sequence[str]) -> str:
     def adapt(found: re.Match[str]) -> str:
         if found["plugin"]:  # kubectl accepts no flags before the name of a plugin
             return f"{found['plugin']} {shlex.join(flags)}".rstrip()
+        if found["elsewhere"]:
+            return f"{found['elsewhere']} {shlex.join(cluster)}".rstrip()
         return found["quoted"] or f"{kubectl_command(*cluster)} "
 
     plugin = rf"(?P<plugin>kubectl ccf [^|&;]*?) -n {re.escape(namespace)}(?!\S)"
-    return re.sub(rf"(?P<quoted>'[^']*')|{plugin}|kubectl (?!ccf )", adapt, command)
+    elsewhere = r"(?P<elsewhere>kubectl ccf [^|&;]*[^|&; ])"
+    return re.sub(rf"(?P<quoted>'[^']*')|{plugin}|{elsewhere}|kubectl ", adapt, command)
 
 
 def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:

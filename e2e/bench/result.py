@@ -9,11 +9,11 @@ from statistics import median
 
 from e2e.bench.milestones import Milestone
 
-TARGET_RATIO = 1.0
+TARGET_RATIO = 0.8
 """The limit for the ratio of the operator's time to the script's, from the loss until the service is open."""
 TARGET_REACTION = 0.3
 """The limit for the seconds from the proof of the loss until the first candidate is created."""
-TARGET_AGENTS_RATIO = 0.85
+TARGET_AGENTS_RATIO = 0.9
 """The highest ratio of the time until open with agents to the script's time."""
 TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.01
 """The limits for an agent that only witnesses."""

@@ -25,13 +25,13 @@ _ENVIRONMENT = {**os.environ, **GO_ENVIRONMENT}
 
 
 @cache
-def built(name: str, package: str = ".", tags: str = "") -> Path:
+def build_program(name: str, package: str = ".", tags: str = "") -> Path:
     """Build the program in tests/go/`name`, or the version of `package` that the module there pins.
 
     Go caches the result. The first build takes half a minute, or several minutes for a large program.
     """
     if shutil.which("go") is None:
-        pytest.fail("Go is not installed: some judges are libraries written in it")
+        pytest.fail("Go is required to build the programs in tests/go")
     program = PROGRAMS / name
     command = [*GO_BUILD, *_WITHOUT_INLINING, "-ldflags=-s -w", f"-tags={tags}", "-o", str(program), package]
     PROGRAMS.mkdir(parents=True, exist_ok=True)

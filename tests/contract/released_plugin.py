@@ -12,8 +12,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.cli import app
-from ccf_operator.cli.cluster import network
+from ccf_operator.cli import app, network
 
 
 def _problem_reading(status: dict[str, Any]) -> str | None:

@@ -30,6 +30,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
+@pytest.mark.extended
 async def test_documented_commands_drain_a_host_with_and_without_an_operator_member(
     governed: World, terminal: Terminal
 ) -> None:

@@ -62,6 +62,7 @@ def workstation(personal_environment: dict[str, str], tmp_path: Path) -> Iterato
 
 
 @pytest.mark.runs_ccf
+@pytest.mark.extended
 async def test_documented_commands_open_and_recover_a_network_with_hsm_keys(
     workstation: Workstation,
     control_plane: ControlPlane,

@@ -134,6 +134,7 @@ async def test_documented_member_commands_open_recover_and_govern_a_network(worl
     page.finish()
 
 
+@pytest.mark.extended
 async def test_documented_commands_renew_the_certificates(world: World, members: Members) -> None:
     """Clients and later joiners get the renewed certificate. Labels that users added are kept."""
     page = Reading("operate/renew-certificates.md", __file__)

@@ -36,6 +36,7 @@ def is_member(certificate: Path) -> Callable[[NetworkWatch], bool]:
     return lambda s: usable(s) and (s.status.get("operatorMember") or {}).get("memberId") == wanted
 
 
+@pytest.mark.extended
 async def test_documented_commands_enable_rotate_and_disable_the_operator_member(
     world: World, terminal: Terminal, grant: Callable[[], None], tmp_path: Path
 ) -> None:

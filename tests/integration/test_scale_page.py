@@ -25,6 +25,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
+@pytest.mark.extended
 async def test_documented_commands_scale_a_network_and_replace_its_nodes(world: World, terminal: Terminal) -> None:
     page = Reading("operate/scale.md", __file__)
 

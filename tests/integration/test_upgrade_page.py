@@ -28,6 +28,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
+@pytest.mark.extended
 async def test_documented_commands_run_pause_and_resume_a_rollout(world: World, terminal: Terminal) -> None:
     page = Reading("operate/upgrade-ccf.md", __file__)
 

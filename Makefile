@@ -13,8 +13,12 @@ SUITE ?=
 # slice depends only on the commit's files, so a new commit message does not change it.
 SLICES := 12
 ifeq ($(origin COMMIT),command line)
+$(if $(filter command line,$(origin SLICE)),$(error Set either SLICE or COMMIT, not both))
 TREE := $(or $(shell git rev-parse --quiet --verify --short=8 '$(COMMIT)^{tree}'),$(error COMMIT=$(COMMIT) is not a commit))
 SLICE := $(shell tree=$(TREE); echo $$((0x$${tree:0:8} % $(SLICES) + 1)))
+endif
+ifneq ($(SLICE),$(firstword $(filter $(SLICE),$(shell seq $(SLICES)))))
+$(error SLICE=$(SLICE) is not a number from 1 to $(SLICES))
 endif
 SLICING = $(if $(SLICE),-p slices --slice=$(SLICE)/$(SLICES))
 RESULTS := build/results$(if $(SUITE),/$(SUITE))

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.model.txid import TxID
 from simulator.ledger import MEGABYTE
@@ -65,6 +66,13 @@ def test_generations_with_different_chunk_boundaries_form_a_sound_ledger(
     assert not {path.name for path in volume.new.iterdir()} & {path.name for path in volume.old.iterdir()}
     found = survey([volume.old, volume.new])
     assert (found.sound, found.last_signed) == (True, TxID(2, 34 if old == 1 or up_to == 34 else 30))
+
+
+def test_older_file_is_left_out_when_several_newer_files_hold_its_entries(tmp_path):
+    volume = Volume(tmp_path, ends=(8, 30), chunk_size=MEGABYTE)
+    volume.join(8, 34, chunk_size=1)
+    files = read_lineage([volume.old, volume.new]).committed
+    assert {file.path.parent for file in files if file.first > 8} == {volume.new}
 
 
 def test_hard_links_to_files_of_an_abandoned_branch_are_ignored(volume: Volume) -> None:

@@ -27,6 +27,7 @@ from ccf_operator.domain.effects import (
     LabelPod,
     PublishEvent,
     RemoveFinalizer,
+    SetGovernanceLabel,
 )
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
@@ -56,6 +57,11 @@ def test_pod_effects_run_after_pvc_creation_and_before_other_effects() -> None:
 )
 def test_requests_to_nodes_run_after_other_effects(asks) -> None:
     assert in_order((asks, EVENT, LABEL))[2] == [EVENT, LABEL, asks]
+
+
+def test_governance_label_of_a_deleted_pod_is_removed_directly_after_the_deletion():
+    other, same, delete = SetGovernanceLabel("a", "1", None), SetGovernanceLabel("b", "2", None), DeletePod("b", "2")
+    assert in_order((EVENT, other, same, delete)) == ([], [other, delete], [same, EVENT])
 
 
 def test_finalizer_is_removed_after_all_other_effects() -> None:

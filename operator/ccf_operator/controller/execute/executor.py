@@ -461,10 +461,17 @@ def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], l
 
     The first list has the effects on volumes and the second has those on pods. The effects within each of these two run
     concurrently. The third list has all other effects, which run one at a time.
+
+    A pod is deleted before its governance label changes. After any update of a pod, the kubelet waits for its next
+    listing of the containers, which would delay the termination by up to a second.
     """
     groups: dict[Order, list[Effect]] = {position: [] for position in Order}
+    deleted = {effect.uid for effect in effects if isinstance(effect, fx.DeletePod)}
     for effect in effects:
-        groups[effect.order].append(effect)
+        if isinstance(effect, fx.SetGovernanceLabel) and effect.uid in deleted:
+            groups[Order.NORMAL].insert(0, effect)
+        else:
+            groups[effect.order].append(effect)
     return groups[Order.VOLUMES], groups[Order.PODS], groups[Order.NORMAL] + groups[Order.LAST]
 
 

@@ -45,7 +45,7 @@ LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 
 test: ## Run the quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
-	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component "simulation&" contract integration e2e
+	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component simulation contract integration e2e
 
 test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
 	$(if $(SLICE),@echo "This run includes slice $(SLICE) of $(SLICES) of the extended tests. To repeat it: make test-extended SLICE=$(SLICE)")

@@ -133,7 +133,7 @@ class ControlPlane:
         while True:
             for program in (self.etcd, self.api_server):
                 if program.process is None or program.process.poll() is not None:
-                    raise StartError(f"{program.name} has ended:\n{program.log_tail()}")
+                    raise StartError(f"{program.name} has exited:\n{program.log_tail()}")
             if self.certificate.exists() and _ready(self.url, self.certificate, token=self.token):
                 return
             if time.monotonic() > deadline:
@@ -175,7 +175,7 @@ def controlled(control_plane: ControlPlane, directory: Path) -> Iterator[Program
             f"https://127.0.0.1:{port}", directory / "pki" / "kube-controller-manager.crt", path="healthz"
         ):
             if manager.process is None or manager.process.poll() is not None:
-                raise StartError(f"{manager.name} has ended:\n{manager.log_tail()}")
+                raise StartError(f"{manager.name} has exited:\n{manager.log_tail()}")
             if time.monotonic() > deadline:
                 raise StartError(f"not ready in {_READY_SECONDS} s:\n{manager.log_tail()}")
             time.sleep(_POLL_SECONDS)

@@ -38,7 +38,7 @@ def test_unready_pod_reports_its_reason_volume_and_user() -> None:
 
 @pytest.mark.parametrize("name", ["scanner", "explorer"])
 def test_scanner_pod_is_also_recognized_by_its_former_name(name: str) -> None:
-    """A pod that an earlier operator version created can finish after the upgrade."""
+    """A pod from before an operator upgrade can finish after it."""
     found = raw(containerStatuses=[{"name": name, "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
     found["metadata"]["labels"] = {ROLE: name}
     view = pod_view(found)

@@ -207,7 +207,7 @@ class Invariants:
             return  # The operator neither changes an outdated status nor acts on it.
         taken = _declared_lost(history.status) & history.ccf.processes.keys()
         if observed := taken - self._said_gone - _ended(history):
-            raise Violation(f"{observed} are taken for gone, and were heard since somebody said so, or nobody has")
+            raise Violation(f"{observed} count as terminated, but were never declared lost or have responded since")
         for record in history.status.nodes:
             if record.ended is None or record.ended.evidence not in _SEEN_BY_THE_KUBELET:
                 continue

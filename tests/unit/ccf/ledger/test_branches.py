@@ -76,7 +76,7 @@ def test_older_file_is_left_out_when_several_newer_files_hold_its_entries(tmp_pa
 
 
 def test_hard_links_to_files_of_an_abandoned_branch_are_ignored(volume: Volume) -> None:
-    """An earlier operator version linked every existing file."""
+    """A history directory from before an operator upgrade can link every existing file."""
     volume.recover(8, closed=True)
     history = volume.root / "history"
     history.mkdir()

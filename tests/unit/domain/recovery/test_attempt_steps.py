@@ -108,11 +108,11 @@ def test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out() -
     assert not attempt_begins(AWAITED)
     assert not attempt_begins(PARTIAL_ANSWER), "it has not said who leads"
     assert attempt_begins(replace(AWAITED, awaited=False)), "it is silent"
-    assert attempt_begins(None), "there is nobody to ask"
+    assert attempt_begins(None), "there is no node to query"
     assert attempt_begins(replace(answers("c", configs=[config("a", "b", "c")]), awaited=True)), (
         "it has said all that matters"
     )
-    assert attempt_begins(AWAITED, ended=terminated()), "it has ended"
+    assert attempt_begins(AWAITED, ended=terminated()), "the node has terminated"
 
 
 def test_volume_is_not_skipped_while_a_response_from_its_node_is_awaited() -> None:

@@ -153,7 +153,7 @@ OUTDATED_CASES: dict[str, Observation] = {
     "a claim that is on no record": with_claim(silent(), f"bank-ledger-{UID[:5]}-7"),
     "a claim that knows of a later service": with_annotation(silent(), service_key=NEW, recovery_count=1),
     "a claim that knows of another service": with_annotation(silent(), service_key=NEW),
-    "a claim whose ledger goes on": with_annotation(silent(), lineage=[0, 1], next_generation=1),
+    "a PVC has a longer lineage": with_annotation(silent(), lineage=[0, 1], next_generation=1),
     "a claim that knows of later generations": with_annotation(silent(), next_generation=2),
     "a claim that knows of later nodes": with_annotation(silent(), next_node=101),
     "a claim that knows of later volumes": with_annotation(silent(), next_volume=101),
@@ -168,7 +168,7 @@ OUTDATED_CASES: dict[str, Observation] = {
     ),
     "a claim that knows that the service was open": with_annotation(silent(service=service(opened_at=None))),
     "no certificate on record": silent(service=service(certificate=None)),
-    "a claim that knows of a service where none is on record": with_annotation(silent(service=ServiceStatus())),
+    "a PVC names a service, but the status has none": with_annotation(silent(service=ServiceStatus())),
     "clients that know of a later service": replace(silent(), identity=IdentityView(NEW, 1)),
     "clients that know of another service": replace(silent(), identity=IdentityView(NEW, 0)),
     "clients that know of a service where the first is being started": replace(
@@ -312,13 +312,13 @@ HARMLESS_CASES: dict[str, Observation] = {
         answers=quorum("a", members=("a",)),
     ),
     "no certificate on record, and a primary tells it": running(service=service(certificate=None)),
-    "another configuration at that seqno is told of, and a primary knows": with_annotation(
+    "a PVC has another configuration at that seqno, and a primary responds": with_annotation(
         running(), configuration=configuration("a")
     ),
-    "the configuration on record is told of in another order": with_annotation(
+    "a PVC lists the recorded configuration in another order": with_annotation(
         silent(), configuration=configuration(*KNOWN[::-1])
     ),
-    "claims say what is on record": with_annotation(running(), next_node=100, next_volume=100, high_water_mark="2.10"),
+    "the PVCs match the status": with_annotation(running(), next_node=100, next_volume=100, high_water_mark="2.10"),
     "a claim says what was before the last recovery": with_annotation(
         silent(service=service(public_key=NEW, recovery_count=1), configuration=OF_NEW), recovery_count=0
     ),

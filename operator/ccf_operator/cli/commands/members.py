@@ -6,12 +6,10 @@ Each signing command describes the message, prompts for confirmation, signs with
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable
 from pathlib import Path
 from typing import Annotated
 
 import typer
-from rich.console import Console
 from rich.text import Text
 
 from ccf_operator.ccf.states import MemberStatus, VotingState
@@ -29,21 +27,16 @@ from ccf_operator.cli.arguments.options import (
     on_service,
 )
 from ccf_operator.cli.arguments.target import Target
-from ccf_operator.cli.connections.member_session import require_allowed, session_of
+from ccf_operator.cli.connections.member_session import session_of, sign
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Rows, message_console, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.governance import confirmation, consortium, member_actions, proposal_messages
-from ccf_operator.cli.governance.identity import load_certificate, load_member
+from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import write_new
-from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
+from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
-from ccf_operator.cli.governance.signing import document
-from ccf_operator.cli.sessions.member_checks import with_opening_checks
-from ccf_operator.cli.sessions.session import Session
 from ccf_operator.cli.views import governance_view
-
-Show = Callable[[Console, Session], None]
 
 ProposalId = Annotated[str, typer.Argument(metavar="PROPOSAL", help="Proposal ID, or a unique prefix of it.")]
 Choice = Annotated[
@@ -89,7 +82,7 @@ async def members(target: Target, service: ServiceOptions, output: Output = Form
 @on_service
 async def ack(target: Target, signing: SigningOptions, service: ServiceOptions) -> None:
     """Acknowledge the service state to become an active member."""
-    await _sign(target, member_actions.build_ack, confirmation.show_service, signing, service)
+    await sign(target, member_actions.build_ack, confirmation.show_service, signing, service)
 
 
 @on_service
@@ -104,7 +97,7 @@ async def open_(
     the proposal is accepted.
     """
     policy = PolicyCheck.load(attesting)
-    await _sign(target, proposal_messages.open_service, confirmation.show_service, signing, service, policy, opens=True)
+    await sign(target, proposal_messages.open_service, confirmation.show_service, signing, service, policy, opens=True)
 
 
 @on_service
@@ -136,7 +129,7 @@ async def propose(
     target = target.with_nodes(trust_nodes)
     policy = PolicyCheck.load(attesting)
     build = member_actions.build_proposal(file)
-    await _sign(target, build, confirmation.show_service_summary, signing, service, policy)
+    await sign(target, build, confirmation.show_service_summary, signing, service, policy)
 
 
 @on_service
@@ -156,14 +149,14 @@ async def vote(
     target = target.with_nodes(trust_nodes)
     policy = PolicyCheck.load(attesting)
     build = member_actions.build_vote(proposal_id, choice)
-    await _sign(target, build, confirmation.show_service_summary, signing, service, policy)
+    await sign(target, build, confirmation.show_service_summary, signing, service, policy)
 
 
 @on_service
 async def withdraw(target: Target, proposal_id: ProposalId, signing: SigningOptions, service: ServiceOptions) -> None:
     """Withdraw your own open proposal."""
     build = member_actions.build_withdrawal(proposal_id)
-    await _sign(target, build, confirmation.show_service_summary, signing, service)
+    await sign(target, build, confirmation.show_service_summary, signing, service)
 
 
 @on_service
@@ -184,7 +177,7 @@ async def trust(
     """
     target = target.with_nodes(trust_nodes, remove_nodes)
     policy = PolicyCheck.load(attesting)
-    await _sign(target, member_actions.build_trust, confirmation.show_service_summary, signing, service, policy)
+    await sign(target, member_actions.build_trust, confirmation.show_service_summary, signing, service, policy)
 
 
 @on_service
@@ -194,7 +187,7 @@ async def renew(target: Target, signing: SigningOptions, service: ServiceOptions
     The command submits the proposal if necessary and votes for it. The keys do not change.
     """
     build = member_actions.build_renewal(days)
-    await _sign(target, build, confirmation.show_service_summary, signing, service)
+    await sign(target, build, confirmation.show_service_summary, signing, service)
 
 
 @on_service
@@ -213,7 +206,7 @@ async def submit_share(
     """
     policy = PolicyCheck.load(attesting)
     build = member_actions.build_share(enc_key, share, policy)
-    await _sign(target, build, confirmation.show_service, signing, service, policy, opens=True)
+    await sign(target, build, confirmation.show_service, signing, service, policy, opens=True)
 
 
 @on_service
@@ -242,35 +235,3 @@ async def fetch_share(
         f"{session.access.command('prepare submit-share', '--share', '-', '--out', 'submit')}",
         soft_wrap=True,
     )
-
-
-async def _sign(
-    target: Target,
-    build: member_actions.Build,
-    show: Show,
-    signing: SigningOptions,
-    service: ServiceOptions,
-    policy: PolicyCheck = NO_POLICY,
-    *,
-    opens: bool = False,
-) -> None:
-    member = load_member(signing.cert, signing.key)
-    out = message_console(signing.output)
-    async with session_of(target, service, signs=True, policy=policy) as connected:
-        session = await with_opening_checks(connected, policy.policy) if opens else connected
-        show(out, session)
-        request = await build(session, member.member_id)
-        if isinstance(request, str):
-            nothing, done = request, []
-            out.print(request, soft_wrap=True)
-        else:
-            await require_allowed(session, request.request, policy, out, has_opening_checks=opens)
-            confirmation.show_request(out, request, member.member_id)
-            confirmation.confirm("Sign and send this?", "You declined, so nothing was signed.", skip_prompt=signing.yes)
-            if not signing.yes:  # the network may have changed while the prompt was open
-                if actions := await proposal_messages.supported_actions(session, request.request):
-                    proposal_messages.recheck_actions(await session.refreshed(), actions)
-                await require_allowed(connected, request.request, policy)
-            nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
-    if signing.output is not Format.TEXT:
-        write(document(target.name, member.member_id, done, nothing), signing.output)

@@ -1,28 +1,33 @@
-"""Opens the session that a member's command line asks for, and runs the last checks before a message is signed."""
+"""Opens the session that a member's command line asks for, and signs a message after the last checks."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from rich.console import Console
 
 from ccf_operator.ccf.governance.messages import MessageType, Request
-from ccf_operator.cli.arguments.options import ServiceOptions, checked_url
+from ccf_operator.cli.arguments.options import ServiceOptions, SigningOptions, checked_url
 from ccf_operator.cli.arguments.repeated_options import RepeatedOptions
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.connections.url_access import open_url_session, unknown_service
-from ccf_operator.cli.display.output import print_sections
+from ccf_operator.cli.display.formatting import Format
+from ccf_operator.cli.display.output import message_console, print_sections, write
 from ccf_operator.cli.display.terminal import error_console
-from ccf_operator.cli.governance.confirmation import checks
+from ccf_operator.cli.governance import confirmation, member_actions
+from ccf_operator.cli.governance.identity import load_member
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
-from ccf_operator.cli.governance.proposal_messages import opens_service, supported_actions
+from ccf_operator.cli.governance.proposal_messages import opens_service, recheck_actions, supported_actions
+from ccf_operator.cli.governance.signing import document
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
 from ccf_operator.cli.sessions.session import Session
+
+Show = Callable[[Console, Session], None]
 
 
 @asynccontextmanager
@@ -74,8 +79,41 @@ async def require_allowed(
     ):
         checked = await with_opening_checks(session, policy.policy)
         if out is not None and (further := tuple(one for one in checked.checks if one not in session.checks)):
-            print_sections(out, checks(further))
+            print_sections(out, confirmation.checks(further))
         checked.require_safe()
         if request.type is MessageType.RECOVERY_SHARE:
             require_reserved_share(session)
     await policy.require_for(session, request, out)
+
+
+async def sign(
+    target: Target,
+    build: member_actions.Build,
+    show: Show,
+    signing: SigningOptions,
+    service: ServiceOptions,
+    policy: PolicyCheck = NO_POLICY,
+    *,
+    opens: bool = False,
+) -> None:
+    """Show the message that `build` returns, prompt the member, and sign and send it with a key file."""
+    member = load_member(signing.cert, signing.key)
+    out = message_console(signing.output)
+    async with session_of(target, service, signs=True, policy=policy) as connected:
+        session = await with_opening_checks(connected, policy.policy) if opens else connected
+        show(out, session)
+        request = await build(session, member.member_id)
+        if isinstance(request, str):
+            nothing, done = request, []
+            out.print(request, soft_wrap=True)
+        else:
+            await require_allowed(session, request.request, policy, out, has_opening_checks=opens)
+            confirmation.show_request(out, request, member.member_id)
+            confirmation.confirm("Sign and send this?", "You declined, so nothing was signed.", skip_prompt=signing.yes)
+            if not signing.yes:  # the network may have changed while the prompt was open
+                if actions := await supported_actions(session, request.request):
+                    recheck_actions(await session.refreshed(), actions)
+                await require_allowed(connected, request.request, policy)
+            nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
+    if signing.output is not Format.TEXT:
+        write(document(target.name, member.member_id, done, nothing), signing.output)

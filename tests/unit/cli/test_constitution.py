@@ -151,7 +151,7 @@ def test_broken_action_is_reported_as_failing_or_doubtful(
 def test_an_unusable_constitution_fails(
     sample: SampleService, monkeypatch: pytest.MonkeyPatch, source: str, wording
 ) -> None:
-    monkeypatch.setattr("ccf_operator.cli.constitution.engine.SECONDS", 1)
+    monkeypatch.setattr("ccf_operator.constitution.engine.SECONDS", 1)
     [found] = try_constitution(source, NEW, sample)
     assert found.verdict is Verdict.FAILS
     assert found.why.partition("SyntaxError")[0] == wording

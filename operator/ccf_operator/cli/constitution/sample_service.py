@@ -20,7 +20,7 @@ from cryptography.x509.oid import NameOID
 
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
-from ccf_operator.cli.constitution.engine import Tables
+from ccf_operator.constitution.engine import Tables
 
 _SINGLE_KEY = "\0" * 8
 PROPOSAL = "5a" * 32

@@ -17,8 +17,8 @@ from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
-from ccf_operator.cli.constitution.engine import Environment, Function, Thrown, call, parameters, untried
 from ccf_operator.cli.constitution.sample_service import JOINER, NODE, PROPOSAL, SampleService, Situation
+from ccf_operator.constitution.engine import Environment, Function, Thrown, call, parameters, untried
 from ccf_operator.model.plurals import counted
 
 _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APPLY: (2, 2)}

@@ -21,7 +21,7 @@ MEMORY = 100 * 1024 * 1024
 STACK = 1024 * 1024
 """The memory and stack limits, in bytes, are the same as those of a CCF node."""
 
-_CCF_OBJECT = (files("ccf_operator.cli.constitution") / "ccf_object.js").read_text(encoding="utf-8")
+_CCF_OBJECT = (files("ccf_operator.constitution") / "ccf_object.js").read_text(encoding="utf-8")
 _UNTRIED = "untried: "
 _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure = String(error); })"
 """Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""

@@ -1,0 +1,1 @@
+"""Runs constitutions outside a CCF node, for the operator and the plugin."""

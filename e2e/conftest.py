@@ -26,6 +26,14 @@ def _say(text: str) -> None:
     print(f"e2e: {text}", file=sys.__stderr__, flush=True)
 
 
+@pytest.fixture(autouse=True)
+def _private_configuration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep the plugin's keys and saved paths away from the developer's home directory and from other tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_CONFIG_HOME", str(tmp_path_factory.getbasetemp() / "config" / secrets.token_hex(8)))
+        yield
+
+
 @pytest.fixture(scope="session")
 def shared_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A directory that all pytest workers of this session share."""

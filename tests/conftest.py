@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gc
 import os
+import secrets
+from collections.abc import Iterator
 
 import pytest
 from hypothesis.internal.conjecture import providers
@@ -31,6 +33,20 @@ def pytest_collection_finish() -> None:
     """Reduce garbage collection. Modules and collected tests stay alive, and a reconcile creates few cycles."""
     gc.freeze()
     gc.set_threshold(50_000)
+
+
+@pytest.fixture(autouse=True)
+def _private_configuration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Keep the plugin's keys and saved paths away from the developer's home directory and from other tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_CONFIG_HOME", str(tmp_path_factory.getbasetemp() / "config" / secrets.token_hex(8)))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _session_configuration(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Do the same for fixtures that outlive a test."""
+    os.environ["XDG_CONFIG_HOME"] = str(tmp_path_factory.getbasetemp() / "config" / "session")
 
 
 @pytest.fixture

@@ -10,8 +10,8 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.agent.durable_files import append_line
 from ccf_operator.inputs import limits
+from ccf_operator.member.durable_files import append_line
 
 _SEARCHED_BYTES = 4 * limits.MIB
 

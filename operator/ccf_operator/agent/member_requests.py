@@ -12,11 +12,11 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ccf_operator.agent import audit_log
-from ccf_operator.agent.durable_files import replace_file
 from ccf_operator.agent.state_directory import InUse, Request, StateDirectory
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored, reserve_share, trust
+from ccf_operator.member.durable_files import replace_file
 from ccf_operator.member.records import Identity
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 from ccf_operator.runtime.disk_sync import sync_directory

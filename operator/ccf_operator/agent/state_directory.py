@@ -16,10 +16,10 @@ from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 
-from ccf_operator.agent.durable_files import TEMPORARY_SUFFIX, replace_file
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
 from ccf_operator.member.agent_state import Stored, from_file, to_file
+from ccf_operator.member.durable_files import TEMPORARY_SUFFIX, replace_file
 from ccf_operator.model.stored_formats import AGENT_STATE, NewerFormat
 from ccf_operator.runtime.disk_sync import sync_directory
 

@@ -1,4 +1,4 @@
-"""Changes the files in the state directory so that the change survives a power failure."""
+"""Changes files so that the change survives a power failure."""
 
 from __future__ import annotations
 

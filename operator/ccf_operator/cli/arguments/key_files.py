@@ -1,0 +1,128 @@
+"""Generates the keys of members and users, with the file names that CCF's tools use. It never overwrites a key."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
+
+from ccf_operator.cli.arguments.user_files import read_bytes, refusing_bad_input
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.inputs import user_keys
+from ccf_operator.member.durable_files import replace_file
+from ccf_operator.runtime.disk_sync import sync_directory
+
+_CLOCK_SKEW = timedelta(hours=1)
+_VALIDITY = timedelta(days=365)
+_OTHER_FILES = "Restore the original files, or choose another name."
+
+
+@dataclass(frozen=True)
+class KeyPair:
+    """Holds the paths of a certificate or public key, and of its private key."""
+
+    public: Path
+    private: Path
+
+
+def config_directory() -> Path:
+    """Return the plugin's configuration directory, which may not exist."""
+    base = Path(os.environ.get("XDG_CONFIG_HOME", ""))
+    return (base if base.is_absolute() else Path.home() / ".config") / "kubectl-ccf"
+
+
+def key_directory(network: str) -> Path:
+    """Return the default directory for a network's keys, which may not exist. Raises Failure for an invalid name."""
+    return config_directory() / "keys" / _checked(network)
+
+
+def signing_key_paths(directory: Path, name: str) -> KeyPair:
+    """Return the paths of a certificate and its key, which may not exist. Raises Failure for an invalid name."""
+    return KeyPair(directory / f"{_checked(name)}_cert.pem", directory / f"{name}_privk.pem")
+
+
+def ensure_signing_key(directory: Path, name: str) -> KeyPair:
+    """Create a P-384 key and a self-signed certificate, unless they exist. Raises Failure."""
+    pair = signing_key_paths(directory, name)
+    with writing_to(directory):
+        key = _existing_key(pair) or _store(ec.generate_private_key(ec.SECP384R1()), pair)
+        if not isinstance(key, ec.EllipticCurvePrivateKey):
+            raise Failure(Exit.USAGE, f"{pair.private} is not an elliptic curve key.", _OTHER_FILES)
+        if not os.path.lexists(pair.public):
+            replace_file(pair.public, self_signed_certificate(key, name).encode())
+        public, private = read_bytes(pair.public, "the certificate"), user_keys.private_key_pem(key)
+        user_keys.read_member_identity(public, str(pair.public), private, str(pair.private))
+    return pair
+
+
+def ensure_encryption_key(directory: Path, name: str) -> KeyPair:
+    """Create the RSA key pair that protects a member's recovery share, unless it exists. Raises Failure."""
+    pair = KeyPair(directory / f"{_checked(name)}_enc_pubk.pem", directory / f"{name}_enc_privk.pem")
+    with writing_to(directory):
+        key = _existing_key(pair) or _store(rsa.generate_private_key(65537, 2048), pair)
+        if not isinstance(key, rsa.RSAPrivateKey):
+            raise Failure(Exit.USAGE, f"{pair.private} is not an RSA key.", _OTHER_FILES)
+        if not os.path.lexists(pair.public):
+            replace_file(pair.public, user_keys.public_key_pem(key.public_key()).encode())
+        public = user_keys.read_encryption_public_key(read_bytes(pair.public, "the public key"), str(pair.public))
+        if public != key.public_key():
+            raise Failure(Exit.USAGE, f"{pair.private} is not the key of {pair.public}.", _OTHER_FILES)
+    return pair
+
+
+def self_signed_certificate(key: ec.EllipticCurvePrivateKey, name: str) -> str:
+    """Return a PEM certificate that is valid for one year."""
+    subject, now = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)]), datetime.now(UTC)
+    builder = x509.CertificateBuilder().subject_name(subject).issuer_name(subject).public_key(key.public_key())
+    builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now - _CLOCK_SKEW)
+    return user_keys.certificate_pem(builder.not_valid_after(now + _VALIDITY).sign(key, hashes.SHA384()))
+
+
+@contextmanager
+def writing_to(directory: Path) -> Iterator[None]:
+    """Create a private directory if necessary, and lock it against other commands. Converts errors to Failure."""
+    try:
+        for missing in reversed([one for one in (directory, *directory.parents) if not one.exists()]):
+            missing.mkdir(0o700, exist_ok=True)
+            sync_directory(missing.parent)
+        descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            with refusing_bad_input():
+                yield
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        why = f"Cannot write to {directory}: {error.strerror}."
+        raise Failure(Exit.USAGE, why, "Check the path, its permissions and the free disk space.") from error
+
+
+def _existing_key(pair: KeyPair) -> PrivateKeyTypes | None:
+    if os.path.lexists(pair.private):
+        return user_keys.read_private_keys(read_bytes(pair.private, "the private key"), str(pair.private))[0]
+    if os.path.lexists(pair.public):  # The private key is written first, so a crash cannot cause this.
+        raise Failure(Exit.USAGE, f"{pair.public} exists, but its key {pair.private} is missing.", _OTHER_FILES)
+    return None
+
+
+def _store(key: PrivateKeyTypes, pair: KeyPair) -> PrivateKeyTypes:
+    replace_file(pair.private, user_keys.private_key_pem(key).encode())
+    return key
+
+
+def _checked(name: str) -> str:
+    # The signing key of NAME_enc would have the same file name as the encryption key of NAME.
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._@-]{0,63}", name) or name.lower().endswith("_enc"):
+        fix = "Use up to 64 letters, digits and ._@- characters. Start with a letter or digit. Do not end with _enc."
+        raise Failure(Exit.USAGE, f"The name {name!r} cannot be used for key files.", fix)
+    return name

@@ -1392,6 +1392,27 @@ spec:
                     minimum: 1
                     maximum: 3600000
                     format: int32
+                  redirections:
+                    description: If set, even to `{}`, a backup node responds to writes with HTTP 307 instead of forwarding
+                      them to the primary.
+                    type: object
+                    properties:
+                      primaryAddress:
+                        description: '`HOST:PORT` that leads only to the primary. If absent, redirects use the primary''s
+                          own DNS name.'
+                        type: string
+                        maxLength: 259
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')
+                          message: Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.
+                      backupAddress:
+                        description: '`HOST:PORT` for endpoints that require a backup node. If absent, redirects use the DNS
+                          name of a random backup node.'
+                        type: string
+                        maxLength: 259
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')
+                          message: Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.
                   httpConfiguration:
                     description: Size limits for HTTP requests. CCF disconnects a client that exceeds them.
                     type: object
@@ -1469,10 +1490,6 @@ spec:
                     items:
                       type: string
                     x-kubernetes-list-type: atomic
-                  redirections:
-                    description: Not allowed. Backup nodes forward requests to the primary, so that clients can use any node.
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
                 - rule: '(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > (has(self.maxOpenSessionsSoft)
                     ? self.maxOpenSessionsSoft : 1000)'
@@ -1499,9 +1516,6 @@ spec:
                 - rule: '!has(self.enabledOperatorFeatures)'
                   message: Remove the field enabledOperatorFeatures. Clients, members, joining nodes and the operator depend
                     on fixed interface settings.
-                - rule: '!has(self.redirections)'
-                  message: Remove the field redirections. Backup nodes forward requests to the primary, so that clients can
-                    use any node.
               services:
                 description: Settings of the Services for clients and for members. Changing them replaces no node. List their
                   external DNS names and IP addresses in `certificates.subjectAltNames`.
@@ -1571,6 +1585,62 @@ spec:
                   governance:
                     description: Settings of the Service `<network>-governance`, which selects the nodes of the new, open
                       or recovered service that the members should act on.
+                    type: object
+                    properties:
+                      type:
+                        description: Type of the Service. If absent, it is ClusterIP.
+                        type: string
+                        enum: *id001
+                      annotations:
+                        description: Annotations of the Service, for example for a cloud load balancer or for external-dns.
+                        type: object
+                        maxProperties: 32
+                        additionalProperties:
+                          type: string
+                          maxLength: 4096
+                      externalTrafficPolicy:
+                        description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
+                          match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
+                        type: string
+                        enum: *id002
+                      loadBalancerSourceRanges:
+                        description: IPv4 ranges that the load balancer admits. If absent or empty, it admits all sources.
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: string
+                          maxLength: 18
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
+                            message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
+                        x-kubernetes-list-type: atomic
+                      loadBalancerClass:
+                        description: Load balancer implementation. If absent, the cluster's default applies.
+                        type: string
+                        maxLength: 317
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: Use a name with an optional DNS prefix, such as example.com/internal.
+                    x-kubernetes-validations:
+                    - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''ccf.dev/''))'
+                      message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as
+                        example.com/team.
+                    - rule: '!has(self.annotations) || self.annotations.all(k, k.lowerAscii().matches(r''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$''))'
+                      message: annotations has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.',
+                        with an optional DNS prefix, such as example.com/team.
+                    - rule: (has(self.type) && self.type == 'LoadBalancer') || (!has(self.loadBalancerSourceRanges) && !has(self.loadBalancerClass))
+                      message: 'loadBalancerSourceRanges and loadBalancerClass require type: LoadBalancer. Set that type,
+                        or remove them.'
+                    - rule: '!has(self.externalTrafficPolicy) || (has(self.type) && self.type != ''ClusterIP'')'
+                      message: 'externalTrafficPolicy requires type: NodePort or type: LoadBalancer. Set one of these types,
+                        or remove it.'
+                    - rule: '!(has(self.type) && self.type == ''LoadBalancer'') || !(has(oldSelf.type) && oldSelf.type ==
+                        ''LoadBalancer'') || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass)
+                        || self.loadBalancerClass == oldSelf.loadBalancerClass))'
+                      message: 'Kubernetes cannot change the loadBalancerClass of a load balancer. First set type: ClusterIP,
+                        and wait until the Service has that type.'
+                  primary:
+                    description: Settings of the Service `<network>-primary`, which selects the primary of the open service.
                     type: object
                     properties:
                       type:

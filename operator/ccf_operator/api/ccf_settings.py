@@ -18,6 +18,12 @@ DataSize = Annotated[str, StringConstraints(pattern=DATA_SIZE_PATTERN, max_lengt
 FilePath = Annotated[str, StringConstraints(min_length=1, max_length=4096)]
 """A path in a node's container."""
 
+_LABEL = "[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
+_PORT = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
+ADDRESS_PATTERN = f"^({_LABEL}[.])*{_LABEL}:{_PORT}$"
+Address = Annotated[str, StringConstraints(pattern=ADDRESS_PATTERN, max_length=259)]
+"""A DNS name or an IPv4 address, with a port."""
+
 
 class LogLevel(StrEnum):
     """The log levels of a CCF node."""
@@ -54,6 +60,20 @@ class HttpConfiguration(ApiModel):
     )
 
 
+class Redirections(ApiModel):
+    """The addresses to which a node redirects the requests that it cannot handle in its role."""
+
+    primary_address: Address | None = Field(
+        default=None,
+        description="`HOST:PORT` that leads only to the primary. If absent, redirects use the primary's own DNS name.",
+    )
+    backup_address: Address | None = Field(
+        default=None,
+        description="`HOST:PORT` for endpoints that require a backup node. If absent, redirects use the DNS name of a "
+        "random backup node.",
+    )
+
+
 class ClientInterface(ApiModel):
     """Settings of the interface that clients and members use."""
 
@@ -77,6 +97,11 @@ class ClientInterface(ApiModel):
         le=3_600_000,
         description="Time in milliseconds that a backup node waits for the primary to respond to a forwarded request. "
         "CCF's default is 3000.",
+    )
+    redirections: Redirections | None = Field(
+        default=None,
+        description="If set, even to `{}`, a backup node responds to writes with HTTP 307 instead of forwarding them "
+        "to the primary.",
     )
     http_configuration: HttpConfiguration | None = Field(
         default=None, description="Size limits for HTTP requests. CCF disconnects a client that exceeds them."

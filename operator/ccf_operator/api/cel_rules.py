@@ -366,6 +366,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ),
     ".spec.services.client": _SERVICE_RULES,
     ".spec.services.governance": _SERVICE_RULES,
+    ".spec.services.primary": _SERVICE_RULES,
     ".spec.storage": (
         Rule(
             "self.retention != 'KeepLineages' || "
@@ -453,6 +454,7 @@ PATTERNS: dict[str, str] = {
     "proxy.credentialsSecretRef.",
     DURATION_PATTERN: "Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.",
     spec.QUANTITY_PATTERN: "Use a Kubernetes quantity, such as 10Gi.",
+    ccf_settings.ADDRESS_PATTERN: "Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.",
     ccf_settings.DATA_SIZE_PATTERN: "Use an integer with the unit B, KB, MB or GB, such as 5MB.",
     OBJECT_NAME_PATTERN: "Use an object name that consists of lower-case letters, digits, '-' and '.'.",
     spec.ALTERNATIVE_NAME_PATTERN: "Use a type and a value, such as dNSName:bank.example or iPAddress:192.0.2.7.",

@@ -1,7 +1,7 @@
 """These models define how clients and members reach a network: its Services and its NetworkPolicy.
 
 No field has a default in the CRD, because the API server would add it to existing networks. The external names of the
-Services are in `spec.certificates.subjectAltNames`, because one certificate of each node serves both Services.
+Services are in `spec.certificates.subjectAltNames`, because one certificate of each node serves all Services.
 """
 
 from __future__ import annotations
@@ -73,6 +73,10 @@ class Services(ApiModel):
         default=None,
         description="Settings of the Service `<network>-governance`, which selects the nodes of the new, open or "
         "recovered service that the members should act on.",
+    )
+    primary: ServiceSettings | None = Field(
+        default=None,
+        description="Settings of the Service `<network>-primary`, which selects the primary of the open service.",
     )
 
 

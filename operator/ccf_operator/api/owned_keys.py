@@ -23,7 +23,6 @@ OWNED: Final[Mapping[str, str]] = {
     f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 removed ACME. Use an ingress instead.",
     HTTP: "This is an HTTP/2 setting, and the interfaces use HTTP/1.1.",
     INTERFACE: "Clients, members, joining nodes and the operator depend on fixed interface settings.",
-    f"{INTERFACE}.redirections": "Backup nodes forward requests to the primary, so that clients can use any node.",
     "command.type": "The operator decides whether each node starts, joins or recovers the service.",
     "command.service_certificate_file": "The operator stores this file on the volume, or provides the certificate of "
     "the service to join.",
@@ -66,7 +65,6 @@ REFUSED: Final[Mapping[str, str]] = {
     f"{INTERFACE}.endorsement": "object",
     f"{INTERFACE}.accepted_endpoints": "array",
     f"{INTERFACE}.enabled_operator_features": "array",
-    f"{INTERFACE}.redirections": "object",
     f"{HTTP}.max_concurrent_streams_count": "integer",
     f"{HTTP}.initial_window_size": "string",
     f"{HTTP}.max_frame_size": "string",

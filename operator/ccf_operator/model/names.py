@@ -152,6 +152,11 @@ def governance_service(network: str) -> str:
     return f"{network}-governance"
 
 
+def primary_service(network: str) -> str:
+    """Return the name of the Service that leads to the primary."""
+    return f"{network}-primary"
+
+
 def nodes_service(network: str) -> str:
     """Return the name of the headless Service through which the nodes find each other."""
     return f"{network}-nodes"

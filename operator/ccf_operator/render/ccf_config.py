@@ -9,12 +9,13 @@ import json
 import re
 from collections.abc import Collection
 from functools import cache
+from ipaddress import IPv4Address
 from typing import Any
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from ccf_operator.api.base import ApiModel
-from ccf_operator.api.ccf_settings import Enclave, LogFormat
+from ccf_operator.api.ccf_settings import Enclave, LogFormat, Redirections
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.versions.configuration_keys import known_part
 from ccf_operator.ccf.versions.operator_features import OperatorFeature, enabled_features
@@ -127,7 +128,8 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "signature_tx_count": spec.ledger_signatures.tx_count,
         "signature_delay_ms": milliseconds(spec.ledger_signatures.delay),
         "client_interface": {
-            **_explicit_settings(spec.client_interface),
+            **_explicit_settings(spec.client_interface, "redirections"),
+            **_redirections(spec.client_interface.redirections),
             **_accepted_endpoints(record.closed_endpoints),
         },
         "service_subject_name": spec.service_subject_name,
@@ -148,6 +150,36 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "memory": _explicit_settings(spec.memory),
         "historical_cache_soft_limit": spec.historical_cache_soft_limit,
     }
+
+
+def _redirections(given: Redirections | None) -> dict[str, Any]:
+    """Return the `redirections` setting of an interface.
+
+    It always names both roles. By default, CCF redirects requests for a backup node to the primary, which loops.
+    """
+    if given is None:
+        return {}
+    primary, backup = _resolver("primary", given.primary_address), _resolver("backup", given.backup_address)
+    return {"redirections": {"to_primary": primary, "to_backup": backup}}
+
+
+def _resolver(role: str, address: str | None) -> dict[str, Any]:
+    if address is None:
+        return {"kind": "NodeByRole", "target": {"role": role}}
+    return {"kind": "StaticAddress", "target": {"address": address}}
+
+
+def _redirect_names(given: Redirections | None) -> list[str]:
+    """Return the subject alternative names that a client verifies when it follows a redirect to a fixed address."""
+    addresses = (given.primary_address, given.backup_address) if given is not None else ()
+    return [_alternative_name(address.rpartition(":")[0]) for address in addresses if address is not None]
+
+
+def _alternative_name(host: str) -> str:
+    try:
+        return f"iPAddress:{IPv4Address(host)}"
+    except ValueError:
+        return f"dNSName:{host}"
 
 
 def _accepted_endpoints(closed: list[str] | None) -> dict[str, list[str]]:
@@ -202,8 +234,8 @@ def alternative_names(order: NodeOrder) -> list[str]:
     They are the node's own name for peers and joiners, the names of the Services for clients and for members, and any
     names in the spec. A node that publishes a name under a DNS suffix also keeps its name in cluster DNS.
     """
-    services = names.client_service(order.network.name), names.governance_service(order.network.name)
-    namespace = order.network.namespace
+    network, namespace = order.network.name, order.network.namespace
+    services = names.client_service(network), names.governance_service(network), names.primary_service(network)
     domains = "", f".{namespace}", f".{namespace}.svc", f".{namespace}.svc.{order.platform.cluster_domain}"
     in_cluster = names.host(order.record.name, order.network.name, namespace, order.platform.cluster_domain)
     own = [
@@ -213,7 +245,8 @@ def alternative_names(order: NodeOrder) -> list[str]:
             *(service + domain for service in services for domain in domains),
         )
     ]
-    return [*own, *(name for name in order.spec.certificates.subject_alt_names if name not in own)]
+    redirects = _redirect_names(order.spec.client_interface.redirections)
+    return list(dict.fromkeys([*own, *order.spec.certificates.subject_alt_names, *redirects]))
 
 
 def _members(order: NodeOrder) -> list[dict[str, str]]:

@@ -31,6 +31,7 @@ SPEC: dict[str, Any] = {
         "maxOpenSessionsSoft": 2000,
         "maxOpenSessionsHard": 2010,
         "forwardingTimeoutMs": 500,
+        "redirections": {"primaryAddress": "bank.example:443", "backupAddress": "192.0.2.7:8080"},
         "httpConfiguration": {
             "maxBodySize": "2MB",
             "maxHeaderSize": "32KB",

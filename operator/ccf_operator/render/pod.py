@@ -70,6 +70,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **labels.node_labels(network, record.name, record.volume, record.generation, record.command.value),
                 labels.ROLE: role(order).value,
                 **({labels.BACKFILL: "true"} if record.backfill is not None else {}),
+                **({labels.REDIRECTS: "true"} if spec.client_interface.redirections is not None else {}),
             },
             "annotations": {
                 **pods.annotations,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +28,14 @@ def read_proposal(file: Path) -> list[Action]:
         proposal = parse_json(text, name)
         if not isinstance(proposal, dict) or not isinstance(proposal.get("actions"), list):
             raise Failure(Exit.USAGE, f'{name} is not a proposal: it has no list named "actions"', _SHAPE)
-        return [_action(one, f"actions[{index}]", name) for index, one in enumerate(proposal["actions"])]
+    return checked_actions(proposal["actions"], name)
+
+
+def checked_actions(actions: Sequence[Any], name: str) -> list[Action]:
+    """Return the actions with their certificates and keys in standard form. Raises Failure if one is invalid."""
+    _refuse_private_key(json.dumps(list(actions)), name)
+    with refusing_bad_input():
+        return [_action(one, f"actions[{index}]", name) for index, one in enumerate(actions)]
 
 
 def read_ballot(file: Path) -> str:

@@ -11,6 +11,17 @@ _CERT = "--cert alice_cert.pem"
 _KEYS = f"{_CERT} --key alice_privk.pem"
 _URL = "--url https://bank.example.com:8080"
 _KNOWN = "--known-service service_cert.pem"
+_CHANGES = {
+    "app deploy": {"Deploy the application in a directory": "app deploy bank ./my-app"},
+    "user add": {
+        "Add a user with a new key": "user add bank carol",
+        "Add a user who has a certificate": "user add bank dave --user-cert dave_cert.pem",
+    },
+    "user remove": {"Remove a user by name": "user remove bank carol"},
+    "member add": {"Add a recovery member": "member add bank erin_cert.pem --enc-pub-key erin_enc_pubk.pem"},
+    "member remove": {"Remove a member by name": "member remove bank erin"},
+}
+_CHANGES |= {path.split()[0]: _CHANGES[path] for path in ("app deploy", "user add", "member add")}
 
 EXAMPLES: dict[str, dict[str, str]] = {
     "": {
@@ -72,6 +83,11 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Accept a data loss that your member agent refused": (
             f"open {_URL} --witness state.json --accept-failed-check NoRollback {_KEYS}"
         ),
+    },
+    **{
+        prefix + path: {purpose: f"{prefix}{words} {options}" for purpose, words in examples.items()}
+        for path, examples in _CHANGES.items()
+        for prefix, options in (("", _KEYS), ("prepare ", f"{_CERT} --out change"))
     },
     "proposals": {
         "List the proposals that need votes": "proposals bank",

@@ -95,9 +95,17 @@ class _Commands(Mapping[str, Any]):
 def _build(name: str, target: Any) -> Any:
     parent = typer.Typer(rich_markup_mode=None)
     if isinstance(target, typer.Typer):
-        for subcommand in target.registered_commands:
-            subcommand.cls = _Command
+        _set_classes(target)
         parent.add_typer(target, name=name, cls=_Group)
     else:
         parent.command(name, cls=_Command)(target)
     return typer.main.get_group(parent).commands[name]
+
+
+def _set_classes(group: typer.Typer) -> None:
+    for command in group.registered_commands:
+        command.cls = _Command
+    for subgroup in group.registered_groups:
+        subgroup.cls = _Group
+        assert subgroup.typer_instance is not None
+        _set_classes(subgroup.typer_instance)

@@ -91,6 +91,14 @@ def set_member_data(member_id: str, member_data: Any) -> Action:
     return _action(ActionName.SET_MEMBER_DATA, {"member_id": member_id, "member_data": member_data})
 
 
+def set_user(certificate: str, user_data: Any = None) -> Action:
+    return _action("set_user", {"cert": certificate} | ({} if user_data is None else {"user_data": user_data}))
+
+
+def remove_user(user_id: str) -> Action:
+    return _action("remove_user", {"user_id": user_id})
+
+
 def set_recovery_threshold(threshold: int) -> Action:
     return _action(ActionName.SET_RECOVERY_THRESHOLD, {"recovery_threshold": threshold})
 

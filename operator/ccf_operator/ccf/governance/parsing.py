@@ -22,6 +22,20 @@ class _Members:
 
 
 @dataclass
+class UserRow:
+    """A user of the application. If it has data, `details` is `{"user_data": ...}`."""
+
+    user_id: Annotated[str, key("userId")]
+    certificate: str
+    details: Annotated[object, key("userData")] = None
+
+
+@dataclass
+class _Users:
+    value: tuple[UserRow, ...]
+
+
+@dataclass
 class _Configuration:
     recovery_threshold: Annotated[OrNone[StrictInt], key("recoveryThreshold")]
 
@@ -79,6 +93,11 @@ def parse_snp_host_data(body: object) -> frozenset[str]:
 def parse_members(body: object) -> tuple[MemberState, ...]:
     """Parse the response to `GET /gov/service/members`."""
     return parse(_Members, body).value
+
+
+def parse_users(body: object) -> tuple[UserRow, ...]:
+    """Parse the response to `GET /gov/service/users`."""
+    return parse(_Users, body).value
 
 
 def parse_service_info(body: object) -> tuple[str, int | None]:

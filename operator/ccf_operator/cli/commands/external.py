@@ -28,9 +28,11 @@ from ccf_operator.cli.arguments.options import (
     on_service,
 )
 from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.arguments.user_files import refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import Route
-from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId, Show
-from ccf_operator.cli.connections.member_session import require_allowed, session_of
+from ccf_operator.cli.commands import changes
+from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId
+from ccf_operator.cli.connections.member_session import Show, require_allowed, session_of
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
@@ -176,6 +178,25 @@ async def submit_share(
     policy = PolicyCheck.load(attesting)
     build = member_actions.build_share(enc_key, share, policy)
     await _prepare(target, build, confirmation.show_service, preparing, service, policy, opens=True)
+
+
+async def _prepare_change(
+    target: Target,
+    arguments: changes.Arguments,
+    preparing: PreparingOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+) -> None:
+    with refusing_bad_input():
+        change = arguments.change(target, dry_run=False)
+    policy = PolicyCheck.load(attesting)
+    await _prepare(target, change.build, confirmation.show_service_summary, preparing, service, policy)
+    if change.afterwards is not None:
+        await change.afterwards()
+
+
+for _group in changes.groups(_prepare_change):
+    prepare.add_typer(_group)
 
 
 async def _prepare(

@@ -43,7 +43,7 @@ async def members(session: Session) -> list[ConsortiumMember]:
     return sorted(
         (
             ConsortiumMember(
-                names.get(one.member_id) or _common_name(one.certificate) or one.member_id[:8],
+                names.get(one.member_id) or common_name(one.certificate) or one.member_id[:8],
                 one.member_id,
                 one.status,
                 one.recovery_role or "–",
@@ -100,7 +100,8 @@ def _valid_from(pem: str) -> date | None:
         return None
 
 
-def _common_name(pem: str) -> str | None:
+def common_name(pem: str) -> str | None:
+    """Return the common name in a certificate, or None if it has none or is invalid."""
     try:
         names = load_certificate(pem).subject.get_attributes_for_oid(NameOID.COMMON_NAME)
     except ValueError:

@@ -1,0 +1,331 @@
+"""Implements `app`, `user` and `member`, which build a proposal from their arguments.
+
+Each command is a dataclass of its own arguments. `_sign` adds the options for signing, and `external` adds those for
+preparing, so that both forms always propose the same actions.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial, update_wrapper
+from pathlib import Path
+from typing import Annotated, Any, Protocol
+
+import typer
+
+from ccf_operator.api.spec import RecoveryRole
+from ccf_operator.ccf.governance import actions, messages
+from ccf_operator.ccf.governance.messages import Action, member_id
+from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_service_info
+from ccf_operator.ccf.states import MemberStatus
+from ccf_operator.cli.arguments import key_files, saved_keys
+from ccf_operator.cli.arguments.options import AttestationOptions, ServiceOptions, SigningOptions, on_service
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
+from ccf_operator.cli.connections.member_session import session_of, sign
+from ccf_operator.cli.display.formatting import Format
+from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
+from ccf_operator.cli.governance.policy_check import PolicyCheck
+from ccf_operator.cli.governance.signing import SigningRequest
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.inputs import limits, user_keys
+from ccf_operator.member.durable_files import replace_file
+from ccf_operator.model.identity import load_certificate
+
+_DEFAULT_PAYLOAD_LIMIT = limits.MIB - 512
+"""CCF's default limit for a request, less the COSE headers and the signature."""
+
+Data = Annotated[str | None, typer.Option("--data", metavar="JSON", help="JSON object to store in the public ledger.")]
+Who = Annotated[
+    str, typer.Argument(metavar="NAME|ID|FILE", help="Name, ID (at least its first 8 digits) or certificate file.")
+]
+DryRun = Annotated[bool, typer.Option("--dry-run", help="Print the proposal without signing or sending it.")]
+
+
+@dataclass(frozen=True)
+class Change:
+    """Holds what a command proposes.
+
+    `action` is set if the arguments alone determine it. `resolve` consults the service, and returns the action or why
+    none is needed. `afterwards` runs if the command succeeds.
+    """
+
+    action: Action | None
+    resolve: Callable[[Session], Awaitable[Action | str]]
+    afterwards: Callable[[], Awaitable[None]] | None = None
+
+    async def build(self, session: Session, member: str) -> SigningRequest | str:
+        """Build the proposal, or a vote if the same proposal is open."""
+        await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+        action = await self.resolve(session)
+        return action if isinstance(action, str) else await proposal_messages.propose_or_vote(session, [action], member)
+
+
+class Arguments(Protocol):
+    """Holds the arguments of one command. The docstring of the class is the command's help."""
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        """Read and check the arguments. Raises BadInput or Failure."""
+
+
+@dataclass(frozen=True)
+class DeployApp:
+    """Vote to install a JavaScript application.
+
+    It replaces the current application, and keeps the data. If the directory has a build in dist/, the command deploys
+    that build.
+    """
+
+    path: Annotated[
+        Path,
+        typer.Argument(metavar="PATH", help="Directory with app.json and src/, bundle.json, or set_js_app proposal."),
+    ]
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        if (path := app_bundle.locate_app(self.path)) != self.path:
+            _note(f"Using the build in {path}.")
+        action = app_bundle.read_app(path)
+        size = len(messages.proposal([action], 0).payload)
+        limits.PROPOSAL.check(size, name_of(path))
+        if size > _DEFAULT_PAYLOAD_LIMIT:
+            _warn(
+                f"The proposal has {size / limits.MIB:.1f} MB. CCF refuses it or closes the connection unless "
+                "spec.clientInterface.httpConfiguration.maxBodySize is larger. The default is 1MB."
+            )
+
+        async def resolve(session: Session) -> Action:
+            return action
+
+        return Change(action, resolve)
+
+
+@dataclass(frozen=True)
+class AddUser:
+    """Vote to add a user, or to replace a user's data.
+
+    Without --user-cert, the command looks for the user in your key directory, in the service and in open proposals. For
+    a new user, it generates a key. The first user whose key you hold becomes the default for 'call'.
+    """
+
+    user: Annotated[str, typer.Argument(metavar="NAME", help="Name of the user.")]
+    user_cert: Annotated[
+        Path | None, typer.Option("--user-cert", metavar="FILE", help="Certificate of a user who already has a key.")
+    ] = None
+    data: Data = None
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        data, files = participants.parse_data(self.data), _user_files(target, self.user)
+        given = participants.read_certificate(self.user_cert) if self.user_cert else _local_certificate(files)
+
+        async def resolve(session: Session) -> Action | str:
+            users = await participants.users(session)
+            pem = given or await self._known_certificate(session, users, data)
+            if pem is None:
+                if dry_run:
+                    why = f"User {self.user} has no certificate yet, and --dry-run does not generate keys."
+                    raise Failure(Exit.USAGE, why, "Specify --user-cert, or omit --dry-run.")
+                pem = participants.read_certificate(key_files.ensure_signing_key(files.public.parent, self.user).public)
+                _note(f"The key of user {self.user} is in {files.private}.")
+            current = users.get(member_id(pem))
+            if current is not None and (data is None or _same({"user_data": data}, current.details)):
+                return f"{self.user} is already a user."
+            return actions.set_user(pem, data)
+
+        async def remember() -> None:
+            if given and given != _local_certificate(files):
+                if files.public.exists() or files.private.exists():
+                    _warn(f"{files.public.parent} keeps the files of another user named {self.user}.")
+                elif consortium.common_name(given) != self.user:  # CCF stores no names, so `user remove` needs a copy.
+                    with key_files.writing_to(files.public.parent):
+                        replace_file(files.public, given.encode())
+            elif files.public.exists() and files.private.exists() and (await saved_keys.load(target)).user is None:
+                await saved_keys.save_user(target, files.public, files.private)
+                _note(f"Saved {self.user} as your default user for {target.label}.")
+
+        return Change(actions.set_user(given, data) if given else None, resolve, remember)
+
+    async def _known_certificate(self, session: Session, users: dict[str, UserRow], data: object) -> str | None:
+        names = participants.user_names(users)
+        if self.user in names.values():
+            pem: str | None = users[participants.find("user", self.user, names)].certificate
+        else:
+            pem = await participants.proposed_user(session, self.user, data)
+        if pem is not None:
+            _warn(f"The certificate of {self.user} comes from the service. Check the user's ID: {member_id(pem)}")
+        return pem
+
+
+@dataclass(frozen=True)
+class RemoveUser:
+    """Vote to remove a user.
+
+    The name of a user is the common name in its certificate, or the name that you gave to 'user add' on this computer.
+    The command deletes no key files.
+    """
+
+    who: Who
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        stated = participants.stated_id(self.who)
+
+        async def resolve(session: Session) -> Action:
+            names = participants.user_names(await participants.users(session))
+            with suppress(Failure):  # A common name need not be a valid file name.
+                if (pem := _local_certificate(_user_files(target, self.who))) and member_id(pem) in names:
+                    names[member_id(pem)] = self.who
+            return actions.remove_user(participants.find("user", stated or self.who, names))
+
+        return Change(actions.remove_user(stated) if stated else None, resolve)
+
+
+@dataclass(frozen=True)
+class AddMember:
+    """Vote to add a member.
+
+    After the proposal is accepted, the new member runs 'ack' to become active.
+    """
+
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="Certificate of the new member.")]
+    public_key: Annotated[
+        Path | None,
+        typer.Option(
+            "--enc-pub-key", metavar="FILE", help="Public RSA key of the new member, who then gets a recovery share."
+        ),
+    ] = None
+    role: Annotated[
+        RecoveryRole | None,
+        typer.Option(
+            "--recovery-role", help="The default with --enc-pub-key is Participant. An Owner can recover alone."
+        ),
+    ] = None
+    data: Data = None
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        pem, data, key = participants.read_certificate(self.file), participants.parse_data(self.data), None
+        user_keys.member_key(load_certificate(pem), name_of(self.file))
+        if self.public_key is not None:
+            content = read_bytes(self.public_key, "the encryption public key")
+            key = user_keys.public_key_pem(user_keys.read_encryption_public_key(content, name_of(self.public_key)))
+        if self.role is not None and (self.role is RecoveryRole.NON_PARTICIPANT) != (key is None):
+            why = f"The role {self.role} {'does not take' if key else 'requires'} an encryption key."
+            raise Failure(Exit.USAGE, why, f"{'Omit' if key else 'Add'} --enc-pub-key, or change --recovery-role.")
+        # The key implies the other two roles, and CCF's default constitution rejects a role without a key.
+        is_owner = self.role is RecoveryRole.OWNER
+        action = actions.set_member(pem, key, data, RecoveryRole.OWNER.value if is_owner else None)
+
+        async def resolve(session: Session) -> Action | str:
+            members = await session.read("/gov/service/members", parse_members)
+            if (one := next((one for one in members if one.member_id == member_id(pem)), None)) is None:
+                return action
+            has_same_key = (one.encryption_key or "").split() == (key or "").split()
+            if has_same_key and (one.recovery_role == RecoveryRole.OWNER) == is_owner and data in (None, one.data):
+                return f"Member {one.member_id[:8]}… already exists, with the status {one.status}."
+            raise Failure(
+                Exit.USAGE,
+                f"Member {one.member_id[:8]}… exists with other settings. Adding it again would deactivate it.",
+                "To change the member, use 'propose' with the action set_member_data or set_member.",
+            )
+
+        return Change(action, resolve)
+
+
+@dataclass(frozen=True)
+class RemoveMember:
+    """Vote to remove a member.
+
+    The command refuses if the remaining members could not recover the service.
+    """
+
+    who: Who
+
+    def change(self, target: Target, *, dry_run: bool) -> Change:
+        stated = participants.stated_id(self.who)
+
+        async def resolve(session: Session) -> Action:
+            people = await consortium.members(session)
+            removed = participants.find("member", stated or self.who, {one.member_id: one.name for one in people})
+            _, threshold = await session.read("/gov/service/info", parse_service_info)
+            if warning := participants.removal_warning(people, removed, threshold):
+                _warn(warning)
+            return actions.remove_member(removed)
+
+        return Change(actions.remove_member(stated) if stated else None, resolve)
+
+
+def _user_files(target: Target, name: str) -> key_files.KeyPair:
+    return key_files.signing_key_paths(key_files.key_directory(target.name or "default"), name)
+
+
+def _local_certificate(files: key_files.KeyPair) -> str | None:
+    return participants.read_certificate(files.public) if os.path.lexists(files.public) else None
+
+
+def _same(data: object, other: object) -> bool:
+    """Compare as JSON, in which true differs from 1."""
+    return json.dumps(data, sort_keys=True) == json.dumps(other, sort_keys=True)
+
+
+def _note(text: str) -> None:
+    error_console().print(text, soft_wrap=True)
+
+
+def _warn(text: str) -> None:
+    error_console().print(f"warning: {text}", style="warn", soft_wrap=True)
+
+
+async def _sign(
+    target: Target,
+    arguments: Arguments,
+    signing: SigningOptions,
+    service: ServiceOptions,
+    attesting: AttestationOptions,
+    dry_run: DryRun = False,
+) -> None:
+    with refusing_bad_input():
+        change = arguments.change(target, dry_run=dry_run)
+    if dry_run:
+        await _print_proposal(target, change, service, signing.output)
+        return
+    await sign(target, change.build, confirmation.show_service_summary, signing, service, PolicyCheck.load(attesting))
+    if change.afterwards is not None:
+        await change.afterwards()
+
+
+async def _print_proposal(target: Target, change: Change, service: ServiceOptions, form: Format) -> None:
+    action: Action | str | None = change.action
+    if action is None:
+        async with session_of(target, service) as session:
+            session.require_safe()
+            action = await change.resolve(session)
+    if isinstance(action, str):
+        _note(action)
+    else:
+        write({"actions": [action]}, form)
+
+
+_GROUPS: dict[str, tuple[str, dict[str, type[Arguments]]]] = {
+    "app": ("Deploy a JavaScript application.", {"deploy": DeployApp}),
+    "user": ("Add and remove the users of the application.", {"add": AddUser, "remove": RemoveUser}),
+    "member": ("Add and remove the members of the consortium.", {"add": AddMember, "remove": RemoveMember}),
+}
+
+
+def groups(run: Callable[..., Coroutine[Any, Any, None]]) -> Iterator[typer.Typer]:
+    """Yield the command groups. Each command calls `run`, with its own dataclass as the parameter `arguments`."""
+    for name, (summary, commands) in _GROUPS.items():
+        group = typer.Typer(name=name, no_args_is_help=True, help=summary)
+        for verb, arguments in commands.items():
+            command = update_wrapper(partial(run), run)
+            command.__annotations__ = {**run.__annotations__, "arguments": arguments}
+            group.command(verb, help=arguments.__doc__)(on_service(command))
+        yield group
+
+
+app, user, member = groups(_sign)

@@ -1,0 +1,118 @@
+"""Reads a JavaScript application from a directory, a bundle or a proposal. CCF stores it in the public ledger."""
+
+from __future__ import annotations
+
+import os
+import posixpath
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from ccf_operator.ccf.governance.actions import set_js_app
+from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.cli.arguments.user_files import name_of, read_bytes
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_keys import embeds_private_key
+from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
+
+_FORMS = "Specify a directory with app.json and src/, a bundle.json, or a proposal whose only action is set_js_app"
+_BUILD = "If the application uses TypeScript or npm packages, build it first, usually with: npm run build"
+_SUFFIXES = (".js", ".mjs")
+_POSSIBLE_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["']([^"'\n\0]+)["']""")
+# The first alternatives consume comments and strings, in which an import is only text.
+_STATIC_IMPORT = re.compile(
+    r"""//.*|/\*(?s:.*?)\*/|`[^`]*`|".*?"|'.*?'|^(?:import|export)\b(?:[\w$\s{},*]*\bfrom)?\s*["'](.+?)["']""",
+    re.MULTILINE,
+)
+
+
+def locate_app(path: Path) -> Path:
+    """Return the build output of a project directory if there is one, and otherwise `path`."""
+    for marker in (path / "dist/app.json", path / "dist/bundle.json", path / "app.json", path / "bundle.json"):
+        if os.path.isfile(marker):
+            return marker.parent if marker.name == "app.json" else marker
+    return path
+
+
+def read_app(path: Path) -> Action:
+    """Return the action that installs the application. Raises BadInput, or Failure if a file cannot be read."""
+    if not os.path.isdir(path):
+        return _read_bundle(path)
+    file = path / "app.json"
+    if not os.path.isfile(file):
+        raise BadInput(f"Directory {path} contains neither app.json nor dist/app.json", f"{_FORMS}. {_BUILD}")
+    metadata = parse_json(_read(file), str(file))
+    return set_js_app(metadata, _read_modules(path / "src", _entry_modules(metadata, str(file))))
+
+
+def _read_bundle(file: Path) -> Action:
+    name = name_of(file)
+    match document := parse_json(_read(file), name):
+        case {"actions": [{"name": "set_js_app", "args": dict(args)}]}:
+            pass
+        case _:
+            args = {"bundle": document}
+    bundle = args.get("bundle")
+    if not isinstance(bundle, dict) or not isinstance(bundle.get("modules"), list):
+        raise BadInput(f"{name} is not an application bundle", _FORMS)
+    modules: dict[str, str] = {}
+    for index, one in enumerate(bundle["modules"]):
+        match one:
+            case {"name": str(module), "module": str(source)} if module not in modules:
+                modules[module] = source
+            case _:
+                raise BadInput(f'modules[{index}] in {name} needs a unique "name" and a "module"', "Rebuild the bundle")
+    if missing := _entry_modules(bundle.get("metadata"), name) - modules.keys():
+        raise BadInput(f"An endpoint uses module {min(missing)}, which is not in {name}", "Rebuild the bundle")
+    return {"name": "set_js_app", "args": args}
+
+
+def _entry_modules(metadata: Any, name: str) -> set[str]:
+    """Return the modules that the endpoints name. The constitution validates the rest of the metadata."""
+    try:
+        return {str(one["js_module"]) for methods in metadata["endpoints"].values() for one in methods.values()}
+    except (AttributeError, KeyError, TypeError):
+        shape = 'Use this form: {"endpoints": {"/path": {"get": {"js_module": "app.js", ...}}}}'
+        raise BadInput(f"{name} does not define valid endpoints", shape) from None
+
+
+def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
+    """Read the application's own modules and everything that they import, sorted by name.
+
+    Rollup writes dependencies to src/node_modules, so a file there or in a hidden directory counts if it is imported.
+    """
+    available = set(_javascript_files(root))
+    if missing := entries - available:
+        raise BadInput(f"An endpoint uses {min(missing)}, but {root} has no such JavaScript file", _BUILD)
+    pending = entries | {name for name in available if not re.search(r"(^|/)(\.|node_modules/)", name)}
+    modules: dict[str, str] = {}
+    while pending:
+        name = pending.pop()
+        if not Path(os.path.realpath(root / name)).is_relative_to(root.resolve()):
+            raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
+        source = modules[name] = _read(root / name)
+        for specifier in filter(None, _STATIC_IMPORT.findall(source)):
+            if _resolve(specifier, name) not in available:
+                raise BadInput(f"{root / name} imports {specifier}, but {root} has no such JavaScript file", _BUILD)
+        pending |= ({_resolve(one, name) for one in _POSSIBLE_IMPORT.findall(source)} & available) - modules.keys()
+    return dict(sorted(modules.items()))
+
+
+def _javascript_files(root: Path) -> Iterator[str]:
+    for directory, _, files in os.walk(root):
+        yield from (Path(directory, file).relative_to(root).as_posix() for file in files if file.endswith(_SUFFIXES))
+
+
+def _resolve(specifier: str, importer: str) -> str:
+    """Return the module that CCF loads for an import. It adds no suffix and searches no packages."""
+    if specifier.startswith("."):
+        return posixpath.normpath(posixpath.join(posixpath.dirname(importer), specifier))
+    return specifier.removeprefix("/")
+
+
+def _read(file: Path) -> str:
+    text = decode_text(read_bytes(file, "the application", limits.PROPOSAL), name_of(file))
+    if embeds_private_key(text):
+        raise BadInput(f"{name_of(file)} contains a private key", "Remove it. CCF stores the application unencrypted")
+    return text

@@ -1,0 +1,111 @@
+"""Identifies the users and members that a command line names, and checks changes to them against the service."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ccf_operator.api.spec import RecoveryRole
+from ccf_operator.ccf.governance.actions import set_user
+from ccf_operator.ccf.governance.equivalence import are_equivalent
+from ccf_operator.ccf.governance.messages import member_id
+from ccf_operator.ccf.governance.parsing import UserRow, parse_users
+from ccf_operator.ccf.states import MemberStatus, VotingState
+from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.consortium import ConsortiumMember, common_name
+from ccf_operator.cli.governance.proposal_check import arguments_of
+from ccf_operator.cli.governance.proposal_messages import proposals
+from ccf_operator.cli.governance.recoverability import recoverability
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import parse_json
+
+_ID = "[0-9a-fA-F]{64}"
+
+
+def read_certificate(file: Path) -> str:
+    """Return the certificate in a file as PEM, without anything else that the file contains. Raises Failure."""
+    with refusing_bad_input():
+        certificates = user_keys.read_certificates(read_bytes(file, "the certificate"), name_of(file))
+        user_keys.check_single_identity(certificates, name_of(file))
+    return user_keys.certificate_pem(certificates[0])
+
+
+def parse_data(text: str | None) -> dict[str, Any] | None:
+    """Return the value of --data. Raises BadInput or Failure."""
+    if text is None:
+        return None
+    if user_keys.embeds_private_key(text):
+        raise Failure(Exit.USAGE, "--data contains a private key.", "Remove it. CCF stores the data unencrypted.")
+    if not isinstance(data := parse_json(text, "--data"), dict):
+        raise Failure(Exit.USAGE, "--data is not a JSON object.", """Use this form: --data '{"role": "auditor"}'""")
+    return data
+
+
+def stated_id(who: str) -> str | None:
+    """Return the ID if `who` is a complete ID or a certificate file. Raises Failure if the file is invalid."""
+    if re.fullmatch(_ID, who):
+        return who.lower()
+    is_file = os.path.isfile(who) or who == "-" or "/" in who or who.endswith(".pem")
+    return member_id(read_certificate(Path(who))) if is_file else None
+
+
+def find(kind: str, who: str, names: Mapping[str, str | None]) -> str:
+    """Return the only ID in `names` that has this name or a prefix of at least 8 digits. Raises Failure."""
+    if re.fullmatch(_ID, who):  # Anyone can put another's ID in a certificate as a name.
+        names = dict.fromkeys(names)
+    found = [one for one, name in names.items() if name == who or (len(who) >= 8 and one.startswith(who.lower()))]
+    if not found:
+        raise Failure(Exit.NOT_FOUND, f"The service has no {kind} {who}.", "Check the name, ID or certificate file.")
+    if len(found) > 1:
+        why = f"More than one {kind} matches {who}: {', '.join(found)}"
+        raise Failure(Exit.USAGE, why, "Specify the ID or the certificate file.")
+    return found[0]
+
+
+async def users(session: Session) -> dict[str, UserRow]:
+    """Return the service's users by ID."""
+    return {one.user_id: one for one in await session.read("/gov/service/users", parse_users)}
+
+
+def user_names(rows: Mapping[str, UserRow]) -> dict[str, str | None]:
+    """Map user IDs to the common names in their certificates."""
+    return {user: common_name(row.certificate) for user, row in rows.items()}
+
+
+async def proposed_user(session: Session, name: str, data: object) -> str | None:
+    """Return the certificate with which an open proposal adds this user, if there is one.
+
+    Raises Failure if proposals for this name differ from each other or from the command.
+    """
+    found: dict[str, bool] = {}
+    for one in await proposals(session):
+        for action in one.actions if one.state == VotingState.OPEN else ():
+            if action["name"] == "set_user" and common_name(pem := str(arguments_of(action).get("cert"))) == name:
+                found[pem] = found.get(pem) or are_equivalent(one.actions, [set_user(pem, data)])
+    if len(found) > 1 or not all(found.values()):
+        raise Failure(
+            Exit.USAGE,
+            f"The open proposals for user {name} differ from each other or from this command.",
+            f"Check --data, or specify --user-cert. To see them, run: {session.access.command('proposals')}",
+        )
+    return next(iter(found), None)
+
+
+def removal_warning(people: Sequence[ConsortiumMember], removed: str, threshold: int | None) -> str | None:
+    """Return a warning about recovery without a member, or None. Raises Failure if the member is indispensable."""
+    [member] = [one for one in people if one.member_id == removed]
+    if member.status != MemberStatus.ACTIVE or member.recovery not in (RecoveryRole.PARTICIPANT, RecoveryRole.OWNER):
+        return None
+    after = recoverability([one for one in people if one is not member], threshold)
+    if after.style == "bad":
+        raise Failure(
+            Exit.UNSAFE,
+            f"Without {member.name}, the active members could not reach the recovery threshold of {threshold}.",
+            "First add and activate another recovery member, or propose a lower recovery threshold.",
+        )
+    return f"After this removal: {after.words}" if after.is_warning else None

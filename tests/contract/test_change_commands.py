@@ -1,0 +1,125 @@
+"""`app`, `user` and `member` with --url and two members. The nodes are real if CCF_EXECUTABLE is set."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from ccf_operator.cli.errors import Exit
+from contract.real_nodes import EXECUTABLE, RealSandbox
+from contract.sandbox import Sandbox
+from contract.url_members import Members, save
+from members import generate_member
+from pages import ROOT
+
+ALICE, BOB, DAVE = map(generate_member, ("alice", "bob", "dave"))
+CONSTITUTION = sorted(map(str, (ROOT / "operator/ccf_operator/constitution/default").glob("*.js")))
+
+
+@pytest.fixture
+async def members(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("CCF_KNOWN_SERVICE", "service_cert.pem")
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "alice"))
+    monkeypatch.setattr("contract.sandbox.CONSTITUTION", CONSTITUTION)
+    for one in (ALICE, BOB, DAVE):
+        save(f"{one.name}_cert.pem", one.certificate_pem)
+        save(f"{one.name}_key.pem", one.key_pem)
+    save("dave_enc.pem", DAVE.encryption_public_key_pem)
+    sandbox = (RealSandbox if EXECUTABLE else Sandbox)(tmp_path, members=[ALICE, BOB], threshold=2)
+    try:
+        node = await sandbox.start()
+        await sandbox.activate(node)
+        await sandbox.open(node)
+        save("service_cert.pem", await node.service_certificate())
+        members = Members(sandbox, capsys)
+        members.use(node)
+        yield members
+    finally:
+        await sandbox.close()
+
+
+async def agree(members, line):
+    assert await members.sign("alice", line) == ["proposal", "ballot"]
+    assert await members.sign("bob", line) == ["ballot"]
+    assert "accepted and applied" in members.err
+
+
+async def users(members):
+    answer = await members.sandbox.nodes["n0"].get("/gov/service/users?api-version=2024-07-01", interface="primary")
+    return answer["value"]
+
+
+def generated_keys():
+    return {path: path.read_text() for path in Path().glob("*/kubectl-ccf/keys/*/*_privk.pem")}
+
+
+async def test_second_member_votes_for_the_user_that_the_first_generated(members, monkeypatch, tmp_path):
+    add = """user add carol --data '{"admin": true}'"""
+    assert await members.attempt("alice", f"{add} --dry-run") == Exit.USAGE
+    assert await members.attempt("dave", add) == Exit.REFUSED
+    assert not generated_keys()
+    assert await members.sign("alice", add) == ["proposal", "ballot"]
+    assert "default user" in members.err
+    keys = generated_keys()
+    assert await members.sign("alice", add) == []
+    with monkeypatch.context() as bobs_computer:
+        bobs_computer.setenv("XDG_CONFIG_HOME", str(tmp_path / "bob"))
+        assert await members.attempt("bob", "user add carol") == Exit.USAGE
+        assert await members.sign("bob", add) == ["ballot"]
+        assert await members.sign("bob", add) == []
+        assert await members.sign("bob", "user add carol") == []
+    assert generated_keys() == keys
+    await agree(members, """user add carol --data '{"admin": 1}'""")
+    [carol] = await users(members)
+    [action] = (await members.read("user remove carol --dry-run --cert=x --key=x"))["actions"]
+    assert action == {"name": "remove_user", "args": {"user_id": carol["userId"]}}
+    await members.sign("alice", "user add erin")
+    assert "default user" not in members.err
+
+
+async def test_users_with_their_own_certificates_are_added_and_removed(members):
+    save("both.pem", DAVE.key_pem + DAVE.certificate_pem)
+    await members.sign_externally("alice", "user add auditor --user-cert both.pem", "add")
+    assert await members.sign("bob", "user add auditor --user-cert dave_cert.pem") == ["ballot"]
+    assert [one["certificate"] for one in await users(members)] == [DAVE.certificate_pem]
+    save("other.pem", generate_member("dave").certificate_pem)
+    await agree(members, "user add dave --user-cert other.pem")
+    assert await members.attempt("alice", "user remove dave") == Exit.USAGE
+    await agree(members, "user remove auditor")
+    await agree(members, "user remove other.pem")
+    assert await members.attempt("alice", "user remove dave") == Exit.NOT_FOUND
+    assert not await users(members)
+
+
+async def test_member_is_removed_only_after_its_replacement_is_active(members):
+    add = "member add dave_cert.pem --enc-pub-key dave_enc.pem"
+    await agree(members, add)
+    assert await members.attempt("alice", "member remove bob") == Exit.UNSAFE
+    await members.sign("dave", "ack")
+    assert await members.sign("alice", add) == []
+    assert await members.attempt("alice", f"{add} --recovery-role Owner") == Exit.USAGE
+    await members.sign("alice", "member remove bob")
+    assert "cannot be recovered if alice or dave is unavailable" in members.err
+    assert await members.sign("dave", f"member remove {BOB.member_id[:8]}") == ["ballot"]
+    assert [one["name"] for one in await members.read("members")] == ["alice", "dave"]
+
+
+async def test_invalid_arguments_change_nothing(members):
+    for line in (
+        "user add ../carol",
+        "user add carol --data []",
+        f"user add carol --data '{json.dumps({'key': DAVE.key_pem})}'",
+        "user add carol --user-cert dave_key.pem",
+        "user remove dave_key.pem",
+        "member add dave_key.pem",
+        "member add dave_cert.pem --enc-pub-key dave_key.pem",
+        "member add dave_cert.pem --recovery-role Owner",
+        "member add dave_cert.pem --recovery-role NonParticipant --enc-pub-key dave_enc.pem",
+    ):
+        assert await members.attempt("alice", line) == Exit.USAGE, line
+    assert not await members.read("proposals")
+    assert not generated_keys()

@@ -16,21 +16,23 @@ BALANCER = {
 
 async def test_services_follow_the_spec_and_keep_fields_that_other_controllers_own(world: World) -> None:
     path = f"/api/v1/namespaces/{world.namespace}/services"
-    both = ("bank", "bank-governance")
+    exposed = ("bank", "bank-governance", "bank-primary")
 
     async def configure(settings, is_applied):
-        await world.api.patch(world.path, {"spec": {"services": {"client": settings, "governance": settings}}})
+        await world.api.patch(
+            world.path, {"spec": {"services": dict.fromkeys(("client", "governance", "primary"), settings)}}
+        )
 
         async def probe():
-            found = [it for it in (await world.api.get(path))["items"] if it["metadata"]["name"] in both]
-            return found if len(found) == 2 and all(map(is_applied, found)) else None
+            found = [it for it in (await world.api.get(path))["items"] if it["metadata"]["name"] in exposed]
+            return found if len(found) == 3 and all(map(is_applied, found)) else None
 
         return await until("the Services match the spec", probe)
 
     def of_type(wanted):
         return lambda service: service["spec"]["type"] == wanted
 
-    theirs = await world.api.ask("POST", path, {"metadata": {"name": both[1]}, "spec": {"ports": [{"port": 80}]}})
+    theirs = await world.api.ask("POST", path, {"metadata": {"name": exposed[1]}, "spec": {"ports": [{"port": 80}]}})
     await world.operator()
     await world.open(nodes=1)
     await world.watch.until("the conflict is reported", lambda s: s.status.get("obstacles"))
@@ -38,13 +40,13 @@ async def test_services_follow_the_spec_and_keep_fields_that_other_controllers_o
     assert (obstacle["object"], obstacle["reason"]) == ("Service bank-governance", "NameTaken")
     conditions = {it["type"]: it["status"] for it in world.watch.status["conditions"]}
     assert (conditions["Ready"], conditions["Stalled"]) == ("True", "False")
-    assert await world.api.get(f"{path}/{both[1]}") == theirs
-    await world.api.ask("DELETE", f"{path}/{both[1]}")
+    assert await world.api.get(f"{path}/{exposed[1]}") == theirs
+    await world.api.ask("DELETE", f"{path}/{exposed[1]}")
     nodes = [it["name"] for it in world.watch.nodes()]
 
     before = await configure(BALANCER, of_type("LoadBalancer"))
     added = {"annotations": {"cloud.example/id": "7"}, "finalizers": ["cloud.example/cleanup"]}
-    for name in both:
+    for name in exposed:
         await world.api.patch(f"{path}/{name}", {"metadata": added})
     after = await configure(
         {"annotations": {"example.com/team": None}}, lambda it: "example.com/team" not in it["metadata"]["annotations"]

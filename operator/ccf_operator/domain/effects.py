@@ -15,6 +15,7 @@ from typing import ClassVar, Literal, NamedTuple
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 
 
@@ -358,8 +359,8 @@ class LabelPod(_PodEffect):
 
 
 @dataclass(frozen=True)
-class SetGovernanceLabel(_PodEffect):
-    """Add the pod with this UID to the Service for members, or remove it if `service` is None.
+class SetServiceLabel(_PodEffect):
+    """Add the pod with this UID to the Service that selects `label`, or remove it if `service` is None.
 
     `service` is the key of the pod's service. The label is added only while the stored status offers that service to
     the members. This is separate from `LabelPod`, so that a failure does not affect the traffic of clients.
@@ -367,12 +368,27 @@ class SetGovernanceLabel(_PodEffect):
 
     uid: str
     service: str | None
-    order = Order.PODS
+    label: ClassVar[str]
 
     @property
     def detail(self) -> str:
         """Whether the label is added or removed."""
         return "remove" if self.service is None else "add"
+
+
+@dataclass(frozen=True)
+class SetGovernanceLabel(SetServiceLabel):
+    """Change the pods of the Service for members."""
+
+    label = labels.GOVERNANCE
+    order = Order.PODS
+
+
+@dataclass(frozen=True)
+class SetPrimaryLabel(SetServiceLabel):
+    """Change the pod of the primary Service. These effects run one at a time, so the old primary leaves first."""
+
+    label = labels.PRIMARY
 
 
 @dataclass(frozen=True)
@@ -412,6 +428,13 @@ class ApplyServices(_Effect):
 @dataclass(frozen=True)
 class ApplyGovernanceService(_Effect):
     """Apply the Service for members. The network works without it, so a name conflict is only reported."""
+
+    order = Order.LAST
+
+
+@dataclass(frozen=True)
+class ApplyPrimaryService(_Effect):
+    """Apply the Service that leads to the primary. Like the Service for members, it blocks nothing if it fails."""
 
     order = Order.LAST
 
@@ -565,6 +588,7 @@ SignAsMember = AcknowledgeState | Propose | Withdraw
 RoutineEffect = (
     ApplyServices
     | ApplyGovernanceService
+    | ApplyPrimaryService
     | ApplyNetworkPolicy
     | ApplyTrustedBudget
     | RemoveRecoveryBudget
@@ -596,6 +620,7 @@ Effect = (
     | DeleteConfigMap
     | LabelPod
     | SetGovernanceLabel
+    | SetPrimaryLabel
     | AnnotatePod
     | SetOwnerReference
     | HoldPod

@@ -29,6 +29,9 @@ JUST_STARTED = timedelta(seconds=10)
 SIGNED = timedelta(seconds=10)
 """How long the operator reconciles frequently after its member has signed a message, to see the result."""
 
+ELECTION = timedelta(seconds=15)
+"""How long the operator reconciles frequently after the primary is lost, so that the Services follow the election."""
+
 
 def requeue_after(context: ReadOnlyContext) -> float:
     """Return the number of seconds until the next reconcile."""
@@ -49,6 +52,8 @@ def requeue_after(context: ReadOnlyContext) -> float:
     if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(status):
         return BUSY
     if any(_awaits_sender(context.observation, record) for record in status.live_nodes()):
+        return BUSY
+    if status.quorum.unseen_since is not None and context.now - status.quorum.unseen_since < ELECTION:
         return BUSY
     if status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None:
         return STEADY

@@ -1,4 +1,4 @@
-"""Renders the Services of a network: for clients, for members, and a headless one that gives the nodes DNS names."""
+"""Renders the Services of a network: for clients, for members, for the primary, and a headless one for DNS names."""
 
 from __future__ import annotations
 
@@ -40,6 +40,12 @@ def governance_service(network: NetworkRef, settings: Services | None = None) ->
     service = _exposed_service(network, names.governance_service(network.name), labels.GOVERNANCE, own)
     service["spec"]["publishNotReadyAddresses"] = True
     return service
+
+
+def primary_service(network: NetworkRef, settings: Services | None = None) -> dict[str, Any]:
+    """Return the Service that selects only the primary of the open service."""
+    own = settings.primary if settings is not None else None
+    return _exposed_service(network, names.primary_service(network.name), labels.PRIMARY, own)
 
 
 def _exposed_service(network: NetworkRef, name: str, label: str, settings: ServiceSettings | None) -> dict[str, Any]:

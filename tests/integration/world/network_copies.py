@@ -14,7 +14,7 @@ from ccf_operator.kube.applied import with_digest
 from ccf_operator.model import labels, names
 from ccf_operator.render.disruption_budgets import trusted_budget
 from ccf_operator.render.service_identity import identity_config_map
-from ccf_operator.render.services import governance_service, services
+from ccf_operator.render.services import governance_service, primary_service, services
 from integration.world.api import Api, Raw
 
 _KEPT = ("name", "labels", "annotations", "ownerReferences", "finalizers")
@@ -81,7 +81,8 @@ async def apply_owned_objects(api: Api, network: Raw, min_available: int) -> Non
     """Apply a copy's Services, PodDisruptionBudget and client ConfigMap, as the current operator would."""
     owner = network_ref(network)
     identity = identity_config_map(owner, status_of(network).service)
-    for manifest in (*services(owner), governance_service(owner), trusted_budget(owner, min_available), identity):
+    all_services = (*services(owner), governance_service(owner), primary_service(owner))
+    for manifest in (*all_services, trusted_budget(owner, min_available), identity):
         await api.ask(
             "PATCH",
             resource_path(manifest["apiVersion"], manifest["kind"], owner.namespace, manifest["metadata"]["name"]),

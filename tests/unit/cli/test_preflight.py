@@ -186,8 +186,9 @@ def test_quota_check_reports_insufficient_headroom(hard, used, state, expected):
 @pytest.mark.parametrize(
     ("name", "hard", "used", "existing", "kind", "expected"),
     [
-        ("services", "3", "0", 0, "ClusterIP", PASS),
-        ("services", "3", "3", 3, "ClusterIP", PASS),
+        ("services", "4", "0", 0, "ClusterIP", PASS),
+        ("services", "4", "4", 4, "ClusterIP", PASS),
+        ("services", "3", "3", 3, "ClusterIP", WARNING),
         ("services", "2", "2", 2, "ClusterIP", WARNING),
         ("count/services", "2", "1", 0, "ClusterIP", FAILURE),
         ("services.loadbalancers", "0", "0", 0, "NodePort", PASS),
@@ -204,7 +205,7 @@ async def test_missing_services_get_a_dry_run_and_count_against_the_quota(name, 
     cluster = Mock(items=AsyncMock(side_effect=lambda kind, _: lists[kind]), try_create=AsyncMock(return_value={}))
     spec = spec_with(services={"governance": {"type": kind}})
     findings = await Checklist(cluster, Mock(), NOW)._services(network, spec, None)
-    assert results(findings) == [PASS, PASS, PASS, expected]
+    assert results(findings) == [PASS, PASS, PASS, PASS, expected]
     tried = [call.args[0]["metadata"]["name"] for call in cluster.try_create.call_args_list]
     assert tried == [one["metadata"]["name"] for one in current[existing:]]
 

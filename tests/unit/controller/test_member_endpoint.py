@@ -11,7 +11,7 @@ from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.operator_member import OperatorMember
-from ccf_operator.domain.effects import ApplyGovernanceService, SetGovernanceLabel
+from ccf_operator.domain.effects import ApplyGovernanceService, ApplyPrimaryService, SetGovernanceLabel
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from ccf_operator.render.node_spec import Platform
@@ -56,12 +56,13 @@ async def test_a_delayed_operator_does_not_add_the_label_after_a_change(change, 
     assert (labels.GOVERNANCE in server.find("pods", "a")["metadata"]["labels"]) is (change == "nothing")
 
 
-async def test_another_owners_service_is_reported_but_does_not_block_the_network() -> None:
+@pytest.mark.parametrize(
+    ("name", "effect"), [("bank-governance", ApplyGovernanceService()), ("bank-primary", ApplyPrimaryService())]
+)
+async def test_another_owners_service_is_reported_but_does_not_block_the_network(name, effect) -> None:
     server = ApiServer()
-    before = deepcopy(stored(server, "services", "bank-governance"))
-    executor = await execute(Gateway(server), ApplyGovernanceService())
-    assert [(it.about, it.reason) for it in executor.refusals] == [
-        ("Service bank-governance", ObstacleReason.NAME_TAKEN)
-    ]
+    before = deepcopy(stored(server, "services", name))
+    executor = await execute(Gateway(server), effect)
+    assert [(it.about, it.reason) for it in executor.refusals] == [(f"Service {name}", ObstacleReason.NAME_TAKEN)]
     assert await executor.objects.names_taken() == ()
-    assert server.find("services", "bank-governance") == before
+    assert server.find("services", name) == before

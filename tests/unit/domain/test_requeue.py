@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.service_status import ServiceStatus
+from ccf_operator.api.service_status import QuorumStatus, ServiceStatus
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.requeue import BUSY, EAGER, JUST_STARTED, PATIENT, STEADY, WAITING, requeue_after
@@ -33,6 +33,12 @@ def test_healthy_network_uses_the_steady_requeue_delay() -> None:
     world = World().running()
     world.settle()
     assert requeue_delay(world) == STEADY
+
+
+@pytest.mark.parametrize(("seconds", "delay"), [(1, BUSY), (60, WAITING)])
+def test_network_without_a_primary_is_polled_quickly_only_during_the_election(seconds, delay) -> None:
+    leaderless = status(phase=Phase.DEGRADED, quorum=QuorumStatus(unseen_since=at(0)))
+    assert requeue_after(context(leaderless, now=at(seconds))) == delay
 
 
 def test_starting_node_is_polled_quickly_at_first_and_then_more_slowly() -> None:

@@ -23,6 +23,7 @@ def test_every_name_is_a_dns_label(network: str, uid: str, number: int) -> None:
         names.volume_name(network, uid, number),
         names.client_service(network),
         names.governance_service(network),
+        names.primary_service(network),
         names.nodes_service(network),
         names.identity_config_map(network),
         names.trusted_budget(network),

@@ -244,7 +244,7 @@ class History:
             self.invariants.check_written(self)
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
             left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
-            is_refused = any(isinstance(one.effect, fx.SetGovernanceLabel) for one in self.refusals.standing)
+            is_refused = any(isinstance(one.effect, fx.SetServiceLabel) for one in self.refusals.standing)
             if not (left_behind or is_refused or self.deleting or self.status.outdated is not None):
                 member_endpoint.check_up_to_date(self)
             if self.delays_pending_effects:
@@ -359,9 +359,9 @@ class History:
                 self.cluster.hold_pod(name, uid)
             case fx.LabelPod(name, uid, changes):
                 self.cluster.label(name, uid, changes)
-            case fx.SetGovernanceLabel(name, uid, key):
+            case fx.SetServiceLabel(name, uid, key):
                 if key in (None, service_for_members(self.status)):  # The executor rereads the status before it adds.
-                    self.cluster.label(name, uid, ((labels.GOVERNANCE, "true" if key else None),))
+                    self.cluster.label(name, uid, ((effect.label, "true" if key else None),))
             case fx.AnnotatePod(name, uid, changes):
                 self.cluster.annotate_pod(name, uid, changes)
             case fx.DeleteRetiredNode(_, node_id):
@@ -876,6 +876,7 @@ def _as_persisted(status: NetworkStatus) -> NetworkStatus:
 
 _APPLIED = (
     fx.ApplyGovernanceService
+    | fx.ApplyPrimaryService
     | fx.ApplyNetworkPolicy
     | fx.ApplyTrustedBudget
     | fx.ApplyRecoveryBudget

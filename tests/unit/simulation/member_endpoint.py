@@ -22,7 +22,11 @@ def selected(history: History) -> set[str]:
 
 def reachable_services(history: History) -> set[str | None]:
     """Return the keys of the services that a member can reach. None stands for a node outside any service."""
-    processes = (history.cluster.pods[name].process for name in selected(history))
+    return _services_of(history, selected(history))
+
+
+def _services_of(history: History, pods: set[str]) -> set[str | None]:
+    processes = (history.cluster.pods[name].process for name in pods)
     return {service_of(process.log) for process in processes if process is not None and process.alive}
 
 
@@ -49,6 +53,9 @@ def check_one_service(history: History, ever_requested: set[str]) -> None:
 
 def check_up_to_date(history: History) -> None:
     """Check what must hold after a reconcile whose label changes were all applied."""
+    primaries = {name for name, pod in history.cluster.pods.items() if labels.PRIMARY in pod.labels}
+    if len(primaries) > 1 or _services_of(history, primaries) - {history.status.service.public_key}:
+        raise Violation(f"the primary Service selects {sorted(primaries)}")
     key = requested_service(history.status)
     if reachable_services(history) - ({key} if key is not None else set()):
         raise Violation(f"members can reach {sorted(selected(history))}, but must not act on that service now")

@@ -113,7 +113,9 @@ def test_the_label_is_not_added_before_the_old_nodes_have_lost_it() -> None:
 
 def test_a_refused_service_or_label_does_not_block_a_recovery() -> None:
     history = opened()
-    history.refused = frozenset({fx.ApplyGovernanceService, fx.SetGovernanceLabel})
+    history.refused = frozenset(
+        {fx.ApplyGovernanceService, fx.SetGovernanceLabel, fx.ApplyPrimaryService, fx.SetPrimaryLabel}
+    )
     kill(history)
     reconcile_until(history, lambda: is_awaiting_members(history))
     assert history.status.required_action.kind == "AcceptService"

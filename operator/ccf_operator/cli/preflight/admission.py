@@ -24,6 +24,7 @@ _QUOTA_WARNING_FIXES = {
         "Raise the ResourceQuota if quota.recovery fails. A recovery can use the quota of the nodes that it stops.",
     ),
     "service.governance": "Raise the ResourceQuota, so that members and their agents can use --url.",
+    "service.primary": "Raise the ResourceQuota, so that clients can connect directly to the primary.",
 }
 """The objects for which a full quota is only a warning, because it does not show that a recovery would fail."""
 

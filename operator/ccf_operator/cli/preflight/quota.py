@@ -95,11 +95,11 @@ def judge_services(
     """Judge whether the Services fit. `wanted` holds them by ID, and they replace the network's `existing` ones."""
     if skipped := _skip_uncounted(quotas, SERVICES):
         return skipped[0]
-    required = [one for check, one in wanted.items() if check != "service.governance"]
+    required = [one for check, one in wanted.items() if check not in ("service.governance", "service.primary")]
     names = {one["metadata"]["name"] for one in required}
     for needed, freed, result, problem in (
         (required, [one for one in existing if one["metadata"]["name"] in names], Result.FAILURE, "The Services"),
-        (list(wanted.values()), existing, Result.WARNING, "The governance Service, which members need for --url,"),
+        (list(wanted.values()), existing, Result.WARNING, "The Services for members (--url) and for the primary"),
     ):
         if short := [text for quota in quotas for text in _shortages(quota, [needed], freed, reserved, now)]:
             return Finding(

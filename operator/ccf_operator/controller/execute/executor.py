@@ -49,7 +49,7 @@ from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import NotRenderable, Platform, order
 from ccf_operator.render.service_identity import identity_config_map
-from ccf_operator.render.services import governance_service, services
+from ccf_operator.render.services import governance_service, primary_service, services
 from ccf_operator.render.volume_snapshot import volume_snapshot
 from ccf_operator.runtime import logs, tracing
 
@@ -141,6 +141,8 @@ class Executor:
                 return all([await applied(manifest, cached) for manifest in manifests])
             case fx.ApplyGovernanceService():
                 return await applied(governance_service(network, observation.spec.services), cached)
+            case fx.ApplyPrimaryService():
+                return await applied(primary_service(network, observation.spec.services), cached)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 return await (removed if self.platform.operator_pods is None else applied)(manifest, cached)
@@ -195,7 +197,8 @@ class Executor:
             )
             passing = is_event or isinstance(error, _TRANSIENT_ERRORS)
             self._refusals.record_answer(effect, error)
-            is_in_names_taken = isinstance(error, NameTaken) and not isinstance(effect, fx.ApplyGovernanceService)
+            is_optional = isinstance(effect, fx.ApplyGovernanceService | fx.ApplyPrimaryService)
+            is_in_names_taken = isinstance(error, NameTaken) and not is_optional
             if not is_in_names_taken and not isinstance(error, checks.VolumeWouldBeDeleted):
                 self._refusals.refuse(
                     refusal(effect, error, observation, passing=passing),
@@ -279,11 +282,11 @@ class Executor:
                 return str(await gateway.delete_config_map(namespace, name))
             case fx.LabelPod(pod, uid, changes):
                 return str(await gateway.patch_labels(namespace, pod, uid, dict(changes)))
-            case fx.SetGovernanceLabel(pod, uid, None):
-                return str(await gateway.patch_labels(namespace, pod, uid, {labels.GOVERNANCE: None}))
-            case fx.SetGovernanceLabel(pod, uid):
+            case fx.SetServiceLabel(pod, uid, None):
+                return str(await gateway.patch_labels(namespace, pod, uid, {effect.label: None}))
+            case fx.SetServiceLabel(pod, uid):
                 confirm = checks.status_unchanged(gateway, network, status, service_for_members)
-                return str(await gateway.patch_labels(namespace, pod, uid, {labels.GOVERNANCE: "true"}, confirm))
+                return str(await gateway.patch_labels(namespace, pod, uid, {effect.label: "true"}, confirm))
             case fx.AnnotatePod(pod, uid, changes):
                 return str(await gateway.annotate_pod(namespace, pod, uid, dict(changes)))
             case fx.HoldPod(pod, uid):
@@ -294,6 +297,8 @@ class Executor:
                 return await objects.apply_all(services(network, dns_suffixes, spec.services), network, owners)
             case fx.ApplyGovernanceService():
                 return await objects.apply(governance_service(network, spec.services), network, owners, required=False)
+            case fx.ApplyPrimaryService():
+                return await objects.apply(primary_service(network, spec.services), network, owners, required=False)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 if self.platform.operator_pods is None:

@@ -4,8 +4,8 @@ Members without access to the cluster cannot read the status, and their agents a
 Service therefore selects only the nodes of the one service that the members should act on.
 
 It selects backups as well as the primary, so that it survives an election, even while the operator is not running. A
-backup forwards proposals, ballots and shares to the primary, because the operator never configures redirections (CCF
-facts §1).
+backup forwards proposals, ballots and shares to the primary, unless it has redirections (CCF facts §1). Members never
+follow a redirect, so the Service avoids such a backup.
 """
 
 from __future__ import annotations
@@ -71,12 +71,15 @@ def _pods_of_service(context: ReadOnlyContext, key: str | None) -> list[tuple[No
 def _selected_pods(context: ReadOnlyContext, own: list[tuple[NodeRecord, PodView]]) -> set[str]:
     """Return the names of the pods that can serve the members.
 
-    A node that awaits its backfill cannot prove old transactions, so it is selected only if no other node is.
+    A backup that redirects accepts no message, and a node that awaits its backfill cannot prove old transactions. Each
+    is selected only if no better node is.
     """
     if not own:
         return set()
     view = recovering_view(context) if context.status.attempt is not None else view_recorded_service(context)
     able = [(record, pod) for record, pod in own if _can_serve(context, view, record, pod)]
+    if view.primary is not None:
+        able = [(it, pod) for it, pod in able if it.name == view.primary or labels.REDIRECTS not in pod.labels] or able
     return {pod.name for record, pod in able if record.backfill is None} or {pod.name for _, pod in able}
 
 

@@ -15,7 +15,13 @@ from ccf_operator.domain.cluster.owner_references import missing_owner_reference
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.effects import ApplyGovernanceService, ApplyIdentity, ApplyServices, Effect
+from ccf_operator.domain.effects import (
+    ApplyGovernanceService,
+    ApplyIdentity,
+    ApplyPrimaryService,
+    ApplyServices,
+    Effect,
+)
 from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.deleted_claims import claim_changes
@@ -37,6 +43,7 @@ from ccf_operator.domain.nodes.scrubbing import (
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
+from ccf_operator.domain.quorum.primary_endpoint import primary_label_changes
 from ccf_operator.domain.quorum.service import (
     ServiceView,
     is_overlap_over,
@@ -90,6 +97,7 @@ def ensure_pods(draft: Draft) -> None:
 
 def ensure_other_objects(draft: Draft) -> None:
     """Request the PVCs, shared objects, labels and annotations that the records need."""
+    draft.add(*primary_label_changes(draft))
     if _may_have_objects(draft):
         draft.add(*claim_changes(draft), *expansion_changes(draft))
         if draft.status.nodes and not draft.observation.namespace_terminating:
@@ -126,6 +134,7 @@ def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:
     """Yield the effects for the Services, the NetworkPolicy, the PodDisruptionBudgets and the identity ConfigMap."""
     yield ApplyServices(suffixes_in_use(context.status.nodes))
     yield ApplyGovernanceService()
+    yield ApplyPrimaryService()
     yield wanted_network_policy(context.status.nodes)
     yield from budget_changes(context, evictable_nodes(context))
     if context.status.service.certificate is not None:

@@ -41,13 +41,15 @@ def test_members_are_routed_only_to_a_service_that_is_safe_to_govern(fields, exp
     assert service_for_members(given.status(**fields)) == expected
 
 
-def changes(labeled="", answers=None, deleting="", **fields):
+def changes(labeled="", answers=None, deleting="", redirecting="", **fields):
     """Return the changes by pod, for the trusted nodes a, b and c, the pending node j and the foreign pod x."""
     nodes = [given.record(name, **{"joined_at": START, **fields.get(name, {})}) for name in "abcj"]
     pods = {
         name: given.pod(name, labels={labels.GOVERNANCE: "true"} if name in labeled else {}, deleting=name in deleting)
         for name in "abcjx"
     }
+    for name in redirecting:
+        pods[name] = replace(pods[name], labels={**pods[name].labels, labels.REDIRECTS: "true"})
     answers = {**given.quorum("a", "b", "c"), "j": given.pending("j")} if answers is None else answers
     status = given.status(*nodes, configuration=given.configuration("a", "b", "c"))
     return {one.pod: one.service for one in governance_label_changes(given.context(status, pods=pods, answers=answers))}
@@ -81,6 +83,15 @@ def test_labels_are_unchanged_while_node_responses_are_missing() -> None:
 def test_the_primary_is_selected_before_its_slower_answers_arrive() -> None:
     answers = given.quorum("a", "b", "c")
     assert "a" in changes("", {**answers, "a": replace(answers["a"], awaited=True, ready_app=None)})
+
+
+def test_backups_that_redirect_are_selected_only_if_no_other_node_can_be() -> None:
+    assert changes(redirecting="abc") == {"a": OLD}
+    assert changes(redirecting="ab") == {"a": OLD, "c": OLD}
+    assert changes(redirecting="abc", a={"backfill": Backfill.model_construct()}) == {"a": OLD}
+    assert changes("b", redirecting="abc") == {"a": OLD, "b": None}
+    assert changes("ac", {}, redirecting="ab") == {}
+    assert changes(redirecting="abc", deleting="a") == {"b": OLD, "c": OLD}
 
 
 def test_nodes_without_the_old_ledger_are_the_last_choice() -> None:

@@ -60,9 +60,10 @@ MUTATING_EFFECTS = (
     | fx.ReleasePod
     | fx.DeleteConfigMap
     | fx.LabelPod
-    | fx.SetGovernanceLabel
+    | fx.SetServiceLabel
     | fx.ApplyServices
     | fx.ApplyGovernanceService
+    | fx.ApplyPrimaryService
     | fx.ApplyTrustedBudget
     | fx.ApplyRecoveryBudget
     | fx.RemoveRecoveryBudget

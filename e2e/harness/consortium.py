@@ -19,6 +19,7 @@ from e2e.harness.connectivity import Connectivity
 from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.waiting import eventually
 from members import GeneratedMember, generate_member
+from sample_app import install_journal
 
 CLIENT_PORT, OPERATOR_PORT = 8080, 8443
 FIXTURES = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf"
@@ -133,11 +134,8 @@ class Consortium:
 
     def install_app(self, interface: NodeInterface) -> None:
         """Install the journal application that the client uses."""
-        import json
 
-        bundle = json.loads((FIXTURES / "app" / "bundle.json").read_text())
-        modules = {m["name"]: (FIXTURES / "app" / m["file"]).read_text() for m in bundle["modules"]}
-        self.pass_actions(interface, [gov_api.set_js_app(bundle["metadata"], modules)])
+        self.pass_actions(interface, [install_journal()])
 
     def accept_recovery(self, interface: NodeInterface) -> None:
         """Vote to open a recovered service, with the service identities that the node itself reports."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -10,14 +9,13 @@ import pytest
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceError
-from contract.sandbox import FIXTURES, RunningNode, Sandbox, until
+from contract.sandbox import RunningNode, Sandbox, until
+from sample_app import install_journal
 from simulator.exits import ABORT
 from simulator.faults import Faults
 from simulator.versions import Build
 
 pytestmark = pytest.mark.extended
-
-APP = FIXTURES / "app"
 
 
 async def lost_service(sandbox: Sandbox) -> tuple[RunningNode, str]:
@@ -26,9 +24,7 @@ async def lost_service(sandbox: Sandbox) -> tuple[RunningNode, str]:
     await sandbox.activate(node)
     await sandbox.open(node)
     await until(lambda: answers(node, "/node/ready/app", 204))
-    bundle = json.loads((APP / "bundle.json").read_text())
-    modules = {one["name"]: (APP / one["file"]).read_text() for one in bundle["modules"]}
-    await sandbox.propose(node, gov_api.set_js_app(bundle["metadata"], modules))
+    await sandbox.propose(node, install_journal())
     await write(sandbox, node, "before", "the loss")
     await sandbox.propose(node, gov_api.trigger_ledger_chunk())
     await until(lambda: chunks(node, 2))

@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
+import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any
+
+from cryptography import x509
 
 from simulator.gov_tables import ENDPOINTS, MODULES, json_items
 from simulator.gov_types import GovError, NodeHooks, Request, Response
 from simulator.javascript import Access, Bytes, Script, ScriptError
 from simulator.kv import Tx
+
+USER_CERTS = "public:ccf.gov.users.certs"
+USER_INFO = "public:ccf.gov.users.info"
 
 
 @dataclass(frozen=True)
@@ -64,8 +72,32 @@ def _find(tx: Tx, request: Request) -> _Found:
     raise GovError(404, "ResourceNotFound", f"Unknown path: {path}.")
 
 
+def _authenticate(tx: Tx, certificate: bytes, policies: list[str]) -> dict[str, Any]:
+    """Return the caller according to the first policy that accepts it. Only no_auth and user_cert are simulated."""
+    user = hashlib.sha256(certificate).hexdigest()
+    for policy in policies:
+        if policy == "no_auth":
+            return {"policy": policy}
+        problem = _user_problem(tx, certificate, user) if policy == "user_cert" else "This policy is not simulated"
+        if problem is None:
+            data = dict(json_items(tx, USER_INFO)).get(user, {}).get("user_data")
+            return {"policy": policy, "id": user, "data": data, "cert": ssl.DER_cert_to_PEM_cert(certificate)}
+    detail = {"auth_policy": policy, "code": "InvalidAuthenticationInfo", "message": problem}
+    raise GovError(401, "InvalidAuthenticationInfo", "Invalid authentication credentials.", detail)
+
+
+def _user_problem(tx: Tx, certificate: bytes, user: str) -> str | None:
+    if not certificate:
+        return "No caller user certificate"
+    parsed = x509.load_der_x509_certificate(certificate)
+    if not parsed.not_valid_before_utc <= datetime.now(UTC) <= parsed.not_valid_after_utc:
+        return "The current time is outside the certificate's validity period"
+    return "Could not find matching user certificate" if tx.get(USER_CERTS, user.encode()) is None else None
+
+
 def _run(tx: Tx, request: Request, found: _Found, hooks: NodeHooks) -> Response:
     properties = found.properties
+    caller = _authenticate(tx, request.certificate, properties.get("authn_policies") or ["no_auth"])
     source = tx.get(MODULES, properties["js_module"].encode())
     if source is None:
         raise GovError(500, "InternalError", f"Module {properties['js_module']} not found")
@@ -84,7 +116,7 @@ def _run(tx: Tx, request: Request, found: _Found, hooks: NodeHooks) -> Response:
                 "route": found.route,
                 "url": f"{request.path}?{request.query}" if request.query else request.path,
                 "params": dict(found.parameters),
-                "caller": {"policy": "no_auth"},
+                "caller": caller,
                 "body": request.body,
             },
         )

@@ -89,7 +89,7 @@ async def _answer(
             return await _route_to_primary(node, interface, request)
         return _node(node, interface, request)
     tx = node.store.begin()
-    asked = gov_types.Request(request.method, path, request.query, request.headers, request.body)
+    asked = gov_types.Request(request.method, path, request.query, request.headers, request.body, request.certificate)
     build = node.config.build
     if path.startswith("/gov/"):
         if build.has(Behaviour.GOVERNANCE_WITHOUT_VERSION):

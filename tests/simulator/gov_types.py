@@ -29,6 +29,8 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict)
     """Header names are lowercase."""
     body: bytes = b""
+    certificate: bytes = b""
+    """The client's TLS certificate (DER), if it presented one."""
 
     @property
     def parameters(self) -> dict[str, str]:

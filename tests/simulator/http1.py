@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import json
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -21,6 +21,7 @@ class Request:
     target: str  # path and query as sent
     headers: Mapping[str, str]  # lower-case names
     body: bytes = b""
+    certificate: bytes = b""  # the client's, as DER
 
     @property
     def path(self) -> str:
@@ -65,13 +66,17 @@ async def serve(
 ) -> None:
     """Answer the requests on one connection until either side closes it."""
     peer = h11.Connection(h11.SERVER)
+    tls = writer.get_extra_info("ssl_object")
+    certificate = (tls and tls.getpeercert(binary_form=True)) or b""
     try:
         while True:
             async with asyncio.timeout(idle_timeout):
                 request = await _receive_request(peer, reader, max_body)
             if request is None:
                 return
-            response = request if isinstance(request, Response) else await handler(request)
+            response = (
+                request if isinstance(request, Response) else await handler(replace(request, certificate=certificate))
+            )
             head_only = isinstance(request, Request) and request.method == "HEAD"
             await _send_response(peer, writer, response, head_only=head_only)
             if response.close or peer.our_state is not h11.DONE or peer.their_state is not h11.DONE:

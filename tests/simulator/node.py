@@ -548,13 +548,13 @@ def _as_runtime_error() -> Any:
 
 
 def _pack_request(request: Request, interface: str) -> bytes:
-    body = base64.b64encode(request.body).decode()
-    return json.dumps([interface, request.method, request.target, dict(request.headers), body]).encode()
+    body, certificate = (base64.b64encode(one).decode() for one in (request.body, request.certificate))
+    return json.dumps([interface, request.method, request.target, dict(request.headers), body, certificate]).encode()
 
 
 def _unpack_request(packed: bytes) -> tuple[str, Request]:
-    interface, method, target, headers, body = json.loads(packed)
-    return interface, Request(method, target, headers, base64.b64decode(body))
+    interface, method, target, headers, body, certificate = json.loads(packed)
+    return interface, Request(method, target, headers, base64.b64decode(body), base64.b64decode(certificate))
 
 
 def _pack_response(response: Response) -> bytes:

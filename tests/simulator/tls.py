@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import _ssl  # noqa: PLC2701 - links the OpenSSL library that the ssl module uses
 import asyncio
 import contextlib
+import ctypes
 import os
 import socket
 import ssl
@@ -17,8 +19,23 @@ Session = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]
 def server_context(certificate_pem: bytes, key_pem: bytes) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
+    _accept_any_client(context)
     _load(context, certificate_pem, key_pem)
     return context
+
+
+_ACCEPT = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p)(lambda _store, _argument: 1)
+
+
+def _accept_any_client(context: ssl.SSLContext) -> None:
+    """Request a client certificate and accept any, as CCF does. The handshake still proves possession of its key.
+
+    The ssl module cannot skip the verification of the chain, so this calls OpenSSL. In CPython, the first field of an
+    SSLContext is its SSL_CTX pointer.
+    """
+    context.verify_mode = ssl.CERT_OPTIONAL
+    pointer = ctypes.c_void_p.from_address(id(context) + object.__basicsize__)
+    ctypes.CDLL(getattr(_ssl, "__file__", None)).SSL_CTX_set_cert_verify_callback(pointer, _ACCEPT, None)
 
 
 def client_context(service_certificate_pem: str) -> ssl.SSLContext:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import ssl
 import time
 from collections.abc import Mapping, Sequence
@@ -17,6 +16,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from integration.world.images import program
 from members import GeneratedMember
+from sample_app import install_journal
 from simulator.node import SimulatedNode
 from simulator.quote import host_data
 
@@ -66,13 +66,11 @@ class Consortium:
         async with asyncio.timeout(ELECTION_SECONDS):
             while not await self._serves_clients(node, certificate):  # noqa: ASYNC110
                 await asyncio.sleep(0.02)  # that certificate is being committed
-        bundle = json.loads((FIXTURES / "app/bundle.json").read_text())
-        modules = {one["name"]: (FIXTURES / "app" / one["file"]).read_text() for one in bundle["modules"]}
         async with self.client(node, certificate) as client:
             for member in self.members:
                 await client.activate(member)
             actions = [
-                gov_api.set_js_app(bundle["metadata"], modules),
+                install_journal(),
                 gov_api.transition_service_to_open(certificate),
             ]
             await client.pass_proposal(self.members, actions)

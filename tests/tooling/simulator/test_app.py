@@ -6,13 +6,12 @@ import pytest
 
 from ccf_operator.ccf.governance import gov_api as messages
 from members import generate_member
+from sample_app import install_journal
 from simulator import app
 from simulator.gov_types import Request
-from tooling.simulator.single_node import FIXTURES, SingleNode, body, error
+from tooling.simulator.single_node import SingleNode, body, error
 
 MEMBER = generate_member("member0")
-BUNDLE = json.loads((FIXTURES / "app/bundle.json").read_text())
-JOURNAL = {one["name"]: (FIXTURES / "app" / one["file"]).read_text() for one in BUNDLE["modules"]}
 
 
 @pytest.fixture
@@ -24,7 +23,7 @@ def node() -> SingleNode:
 
 @pytest.fixture
 def with_journal(node: SingleNode) -> SingleNode:
-    node.pass_proposal([MEMBER], messages.set_js_app(BUNDLE["metadata"], JOURNAL))
+    node.pass_proposal([MEMBER], install_journal())
     return node
 
 

@@ -37,6 +37,7 @@ GROUPS = {
         "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
     },
     "Govern": {
+        "keys": LazyCommand("keys:keys", "Save the paths of your key files for later commands."),
         "members": LazyCommand("members:members", "List the members and check that they can recover."),
         "attestation": LazyCommand("attestation:attestation", "Verify the attestation reports of the nodes."),
         "ack": LazyCommand("members:ack", "Acknowledge the service state to become an active member."),
@@ -55,6 +56,7 @@ GROUPS = {
         "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
         "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
     },
+    "Use": {"call": LazyCommand("call:call", "Send a request to the application as a user.")},
     "Back up": {
         "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
         "backups": LazyCommand("backups:backups", "List the backups in the namespace or at a storage location."),

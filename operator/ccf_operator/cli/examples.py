@@ -42,6 +42,18 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Save the service certificate for clients": "cert bank > service_cert.pem",
         "Get it without cluster access": f"cert {_URL} > service_cert.pem",
     },
+    "call": {
+        "Write as the saved user": """call bank /app/journal -d '{"key": "greeting", "value": "hello"}' --wait""",
+        "Read as another user": "call bank '/app/journal?key=greeting' --user carol",
+        "Call without cluster access": f"call /app/commit {_URL} {_KNOWN}",
+    },
+    "keys": {"Name your files once": f"keys save bank {_KEYS}"},
+    "keys save": {
+        "Save a member's files": f"keys save bank {_KEYS} --enc-key alice_enc_privk.pem",
+        "Save the default user of 'call'": "keys save bank --user-cert carol_cert.pem --user-key carol_privk.pem",
+    },
+    "keys show": {"Show the files that commands use": "keys show bank"},
+    "keys forget": {"Stop using the saved files": "keys forget bank"},
     "certificates": {"Check when the certificates expire": "certificates bank"},
     "report": {"Write an archive for a bug report": "report bank --out bank-report.tar.gz"},
     "version": {"Compare the plugin with the operator": "version", "Show only the plugin": "version --client"},

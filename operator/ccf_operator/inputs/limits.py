@@ -96,6 +96,11 @@ GOVERNANCE_ANSWER = Limit(
     "A service lists every proposal that it remembers, at about 500 bytes each. When the plugin reads the actions of "
     "one proposal, the limit for a proposal applies instead.",
 )
+APPLICATION_BODY = Limit(
+    "an application's request or response",
+    64 * MIB,
+    "The `call` command holds the body in memory. By default, CCF accepts requests of 1 MB.",
+)
 BACKUP_MANIFEST = Limit(
     "a backup manifest",
     64 * MIB,

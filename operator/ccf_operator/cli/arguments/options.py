@@ -12,7 +12,7 @@ from typing import Annotated, Any, get_type_hints
 
 import typer
 
-from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments import completion_words, saved_keys
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import Route
@@ -51,7 +51,11 @@ Output = Annotated[Format, typer.Option("--output", "-o", help="Output format. U
 Certificate = Annotated[
     Path,
     typer.Option(
-        "--cert", metavar="FILE", envvar="CCF_MEMBER_CERT", help="Your member certificate.", rich_help_panel=_MEMBER
+        "--cert",
+        metavar="FILE",
+        envvar="CCF_MEMBER_CERT",
+        help="Your member certificate. To omit this option and your keys, use 'keys save'.",
+        rich_help_panel=_MEMBER,
     ),
 ]
 Key = Annotated[
@@ -314,6 +318,7 @@ def on_service(command: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..
     """Turn a coroutine whose first parameter is a `Target` into a command, like `on_cluster`.
 
     The command also gets the NETWORK argument and --url. `lazy_commands` supplies an empty NETWORK if it is omitted.
+    The saved paths are the defaults of --cert, --key and --enc-key.
     """
 
     def target(kubectl: Kubectl, name: str, url: str | None) -> Target:
@@ -339,14 +344,23 @@ def _command(
     given = [p.replace(annotation=hints[p.name]) for p in list(inspect.signature(command).parameters.values())[1:]]
     groups: dict[str, Any] = {p.name: p.annotation for p in given if is_dataclass(p.annotation)}
 
+    own = [option for p in given for option in (_options_of(p.annotation) if p.name in groups else [p])]
+    member_files = [one.name for one in own if inputs and one.annotation in (Certificate, Key, EncryptionKey)]
+    own = [one.replace(default=None) if one.name in member_files else one for one in own]
+
+    async def execute(where: object, arguments: dict[str, Any]) -> None:
+        if isinstance(where, Target):
+            needed = (name for name in member_files if name != "enc_key" or arguments.get("share") is None)
+            arguments |= await saved_keys.complete_member(where, {name: arguments[name] for name in needed})
+        for name, group in groups.items():
+            arguments[name] = group(**{field.name: arguments.pop(field.name) for field in fields(group)})
+        await command(where, **arguments)
+
     @functools.wraps(command)
     def run(kubeconfig: str | None, context: str | None, namespace: str | None, **arguments: Any) -> None:
         where = first(Kubectl(kubeconfig, context, namespace), *(arguments.pop(one.name) for one in inputs))
-        for name, group in groups.items():
-            arguments[name] = group(**{field.name: arguments.pop(field.name) for field in fields(group)})
-        asyncio.run(command(where, **arguments))
+        asyncio.run(execute(where, arguments))
 
-    own = [option for p in given for option in (_options_of(p.annotation) if p.name in groups else [p])]
     added = [
         _parameter(name, annotation, default=None)
         for name, annotation in (("namespace", _Namespace), ("context", _Context), ("kubeconfig", _Kubeconfig))

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator, BaseModel, ValidationError
+from pydantic.alias_generators import to_camel
 
 from ccf_operator.cli.arguments.key_files import config_directory, writing_to
 from ccf_operator.cli.arguments.target import Target
@@ -19,7 +20,7 @@ from ccf_operator.member.durable_files import replace_file
 _AbsolutePath = Annotated[Path, AfterValidator(lambda path: path.absolute())]
 
 
-class MemberFiles(BaseModel):
+class MemberFiles(BaseModel, alias_generator=to_camel, populate_by_name=True):
     """Holds the paths of one member's files. A key that is in an HSM has no path."""
 
     cert: _AbsolutePath
@@ -48,6 +49,25 @@ async def load(target: Target) -> SavedKeys:
     if not _directory().is_dir():  # This saves a kubectl call.
         return SavedKeys()
     return _read(await _network(target))
+
+
+async def complete_member(target: Target, given: dict[str, Path | None]) -> dict[str, Path | None]:
+    """Fill in the missing paths of `given`, whose keys are fields of MemberFiles. Raises Failure if one is needed.
+
+    The certificate selects the member, so the saved keys are never used with another certificate.
+    """
+    if None in given.values() and (saved := (await load(target)).member) is not None:
+        cert = given.get("cert") or saved.cert
+        if cert.resolve() == saved.cert.resolve():
+            given = {name: path or getattr(saved, name) for name, path in given.items()}
+    if missing := [name for name, path in given.items() if path is None and name != "enc_key"]:
+        command = target.command("keys save", "--cert", "FILE", "--key", "FILE", "--enc-key", "FILE")
+        raise Failure(
+            Exit.USAGE,
+            f"Missing option '--{missing[0]}'. No such file is saved for this member of {target.label}.",
+            f"Add the option, set CCF_MEMBER_{missing[0].upper()}, or save the paths of your files once: {command}",
+        )
+    return given
 
 
 async def save_member(target: Target, cert: Path, key: Path | None, enc_key: Path | None) -> None:

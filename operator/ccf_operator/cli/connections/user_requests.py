@@ -1,0 +1,150 @@
+"""Sends a user's request to the application.
+
+The TLS handshake verifies a node against the service certificate before the client presents its own certificate.
+A request is sent again only if CCF responded that it did not run it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections import deque
+from contextlib import aclosing, suppress
+from dataclasses import dataclass
+
+import httpcore
+import httpx
+
+from ccf_operator.ccf.governance.transport import CONNECTION_ATTEMPTS
+from ccf_operator.ccf.http import why
+from ccf_operator.ccf.proven_connection import ProvenConnection
+from ccf_operator.cli.arguments.saved_keys import UserFiles
+from ccf_operator.cli.cluster.connectivity import NoRoute, Routes
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions.service import expected_service
+from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput
+from ccf_operator.member.connection import parse_url
+from ccf_operator.model.names import CLIENT_PORT
+
+CHECK_FIRST = "The request may have taken effect. Check that before you send it again."
+_CONNECT_TIMEOUT = 5.0
+_NO_CHECK_TIME = 0x200000
+"""OpenSSL's X509_V_FLAG_NO_CHECK_TIME, for which the ssl module has no name."""
+
+
+@dataclass(frozen=True, repr=False)
+class UserRequest:
+    """Holds a request that any node can receive. `timeout` limits the wait for its response, in seconds."""
+
+    method: str
+    path: str
+    headers: httpx.Headers
+    body: bytes
+    timeout: float
+
+
+def tls_context(user: UserFiles | None) -> ssl.SSLContext:
+    """Return a context that presents the user's certificate and trusts no service yet. Raises Failure."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    # As for members, the service's key identifies a node. A port forward has no matching host name, and a certificate
+    # from a recovery can be newer than this computer's clock.
+    context.check_hostname = False
+    context.verify_flags |= _NO_CHECK_TIME
+    if user is not None:
+        try:
+            context.load_cert_chain(user.cert, user.key, password="")
+        except OSError as error:
+            raise Failure(
+                Exit.USAGE if isinstance(error, ssl.SSLError) else Exit.NOT_FOUND,
+                f"Cannot load a user from {user.cert} and {user.key}: {error.strerror}",
+                "Provide a PEM certificate and the unencrypted PEM key that belongs to it.",
+            ) from error
+    return context
+
+
+async def send_to_network(
+    open_routes: Routes, network: Network, context: ssl.SSLContext, request: UserRequest
+) -> tuple[str, httpx.Response]:
+    """Return the URL of the node that ran the request, and its response. Raises Failure.
+
+    The primary is tried first. A redirect leads to the next node, because its address may work only in the cluster.
+    """
+    answers, service = await query_nodes(open_routes, network), expected_service(network).key
+    problems = [f"{name}: {one.problem}" for name, one in answers.items() if one.problem]
+    nodes = [
+        (one.network.primary_id != one.node_id, name)
+        for name, one in answers.items()
+        if one.network is not None and one.network.service_key == service
+    ]
+    for _, name in sorted(nodes):
+        try:
+            url = f"https://{await open_routes.to(network.pods[name], CLIENT_PORT)}"
+            response = await _send(url, context, request)
+        except NoRoute as error:
+            problems.append(str(error))
+            continue
+        if _redirect(response, request) is None:
+            return url, response
+        problems.append(f"{name} redirected it")
+    raise _not_run("; ".join(problems) or "No node is running.", "Check the state of the network, and retry.")
+
+
+async def send_to_url(url: str, context: ssl.SSLContext, request: UserRequest) -> tuple[str, httpx.Response]:
+    """Return the URL that ran the request, and its response. Raises Failure.
+
+    If a redirect leads nowhere, `url` is tried again, because a load balancer can select another node.
+    """
+    addresses, seen = deque([url] * CONNECTION_ATTEMPTS), {url}
+    while addresses:
+        address = addresses.popleft()
+        try:
+            response = await _send(address, context, request)
+        except NoRoute as error:
+            if address == url:
+                raise _not_run(str(error), "Check --url, and retry.") from error
+            continue
+        if (location := _redirect(response, request)) is None:
+            return address, response
+        if location not in seen and len(seen) < CONNECTION_ATTEMPTS:
+            seen.add(location)
+            addresses.appendleft(location)
+    raise _not_run(f"CCF keeps redirecting it to {location}.", "Set --url to an address of the primary.")
+
+
+def _redirect(response: httpx.Response, request: UserRequest) -> str | None:
+    """Return the URL of the node that CCF redirects to. A redirect to another path is the application's response."""
+    with suppress(httpx.InvalidURL, BadInput):
+        location = httpx.URL(response.headers.get("location", ""))
+        if response.status_code == httpx.codes.TEMPORARY_REDIRECT and location.path == httpx.URL(request.path).path:
+            return parse_url(f"{location.scheme}://{location.netloc.decode()}")
+    return None
+
+
+async def _send(url: str, context: ssl.SSLContext, request: UserRequest) -> httpx.Response:
+    """Send a request once, on a new connection. Raises NoRoute if the address is unreachable, and Failure."""
+    message = httpx.Request(request.method, url + request.path, headers=request.headers, content=request.body)
+    host = message.url.raw_host.decode()
+    try:
+        stream = await httpcore.AnyIOBackend().connect_tcp(host, message.url.port or 443, _CONNECT_TIMEOUT)
+        stream = await stream.start_tls(context, host, _CONNECT_TIMEOUT)
+    except (httpcore.ConnectError, httpcore.ConnectTimeout) as error:
+        if isinstance(error.__cause__, ssl.SSLCertVerificationError):
+            raise Failure(
+                Exit.UNSAFE,
+                f"The peer at {url} does not belong to the expected service, so it did not receive the request.",
+                "Check the address. A recovery changes the service certificate, so --known-service or "
+                "CCF_KNOWN_SERVICE may be out of date. The 'cert' command prints the current certificate.",
+            ) from error
+        raise NoRoute(f"{url} is unreachable ({why(error)})") from error
+    try:
+        async with aclosing(ProvenConnection(stream)) as connection, asyncio.timeout(request.timeout):
+            return await connection.send(message, limits.APPLICATION_BODY)
+    except (OSError, httpcore.NetworkError, httpcore.ProtocolError, limits.LimitExceeded) as error:
+        raise Failure(Exit.UNREACHABLE, f"The node sent no usable response: {why(error)}", CHECK_FIRST) from error
+
+
+def _not_run(cause: str, fix: str) -> Failure:
+    return Failure(Exit.UNREACHABLE, f"No node ran the request: {cause}", fix)

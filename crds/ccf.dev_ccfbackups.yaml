@@ -120,13 +120,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -137,7 +137,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -148,13 +148,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -171,13 +171,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -267,13 +267,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -284,7 +284,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -295,13 +295,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -318,13 +318,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -365,13 +365,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -382,7 +382,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -393,13 +393,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -416,13 +416,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -447,7 +447,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                     required:
                     - claimName
                   prefix:
@@ -475,13 +475,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       noProxy:
@@ -502,7 +502,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       storageClassName:
                         description: StorageClass of the temporary volume on which the backup is verified. Defaults to the
                           cluster's default class. It must use the same CSI driver as the snapshot. If its reclaim policy
@@ -512,7 +512,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                 x-kubernetes-validations:
                 - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
                     given)'
@@ -607,7 +607,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                 required:
                 - keepLast
                 - name

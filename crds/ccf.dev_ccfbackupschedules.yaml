@@ -152,13 +152,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -169,7 +169,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -180,13 +180,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -203,13 +203,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -299,13 +299,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -316,7 +316,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -327,13 +327,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -350,13 +350,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -397,13 +397,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       serviceAccountName:
@@ -414,7 +414,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       certificateAuthority:
                         description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set exactly
                           one of configMapKeyRef and secretKeyRef.
@@ -425,13 +425,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -448,13 +448,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                               key:
                                 description: Key in the ConfigMap or Secret.
                                 type: string
@@ -479,7 +479,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                     required:
                     - claimName
                   prefix:
@@ -507,13 +507,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                       noProxy:
@@ -534,7 +534,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       storageClassName:
                         description: StorageClass of the temporary volume on which the backup is verified. Defaults to the
                           cluster's default class. It must use the same CSI driver as the snapshot. If its reclaim policy
@@ -544,7 +544,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                 x-kubernetes-validations:
                 - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
                     given)'

@@ -113,7 +113,7 @@ spec:
                 maxLength: 253
                 x-kubernetes-validations:
                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                  message: Use a name with only lower-case letters, digits, '-' and '.'.
               reason:
                 description: Your reason for the decision. It is recorded in the network's history.
                 type: string

@@ -16,6 +16,7 @@ from dataclasses import dataclass, replace
 import pytest
 import yaml
 
+from additions import ADDITIONS, AGENT, PODS
 from ccf_operator import __version__
 from ccf_operator.api.node_status import Backfill, Command
 from ccf_operator.cli.app import run
@@ -34,6 +35,7 @@ PLAIN = {"image": f"registry.example/app@sha256:{'a' * 64}", "ccfVersion": "7.0.
 COMMAND = ["/app/bank", "--data", "$(DATA)/$(UNSET)/$$(DATA)"]
 SETTINGS = {
     "defaults": PLAIN,
+    "additions": PLAIN | ADDITIONS,
     "ccf-6": PLAIN | {"ccfVersion": "6.0.28", "logLevel": "Fail"},
     "customized": PLAIN
     | {
@@ -103,7 +105,8 @@ def network(networks):
 def test_one_policy_allows_every_node_to_start_and_stop(networks, name, node):
     requests = lifetime(networks[name].pod(node))
     hook = ["exec"] if name == "customized" else []
-    assert [one["kind"] for one in requests] == ["create", *hook, "signal", "signal"]
+    containers = 2 if name == "additions" else 1
+    assert [one["kind"] for one in requests] == ["create", *hook, "signal", "signal"] * containers
     assert networks[name].errors(requests) is None
 
 
@@ -165,6 +168,14 @@ def test_policy_denies_an_added_container(network, field, changes, error):
     added = changed["spec"]["containers"][0] | {"name": "added"} | changes
     changed["spec"].setdefault(field, []).append(added)
     assert error in network.errors(lifetime(changed))
+
+
+def test_policy_keeps_variables_from_secrets_and_denies_a_changed_sidecar(networks):
+    network = networks["additions"]
+    ccf, agent = network.decide([one for one in lifetime(network.pod()) if one["kind"] == "create"])
+    assert "TOKEN=resolved" in {*ccf["env"]} & {*agent["env"]}
+    changed = network.pod(settings={"pods": PODS | {"sidecars": [AGENT | {"args": ["--debug"]}]}})
+    assert "invalid command" in network.errors(lifetime(changed))
 
 
 def test_policy_denies_an_added_mount(network):

@@ -39,7 +39,7 @@ _ENFORCEMENT_POINTS = (
 
 
 def generate(pod):
-    """Return the Rego policy for a pod manifest, without debug mode."""
+    """Return the Rego policy for a pod manifest, without debug mode and with `--approve-wildcards`."""
     values = {
         "api_version": "0.10.0",
         "framework_version": "0.2.3",
@@ -67,9 +67,10 @@ def _rule(spec, container):
         known = field in security
         return {"pattern": str(security[field]), "strategy": "id"} if known else {"pattern": "", "strategy": "any"}
 
-    variables = {one["name"]: one["value"] for one in container.get("env", ())}
+    variables = {one["name"]: one["value"] for one in container.get("env", ()) if "value" in one}
     exact = [*IMAGE_ENV, *(f"{name}={value}" for name, value in variables.items() if not _THIM.fullmatch(value))]
     patterns = [*_INJECTED, *(f"{name}=.*" for name, value in variables.items() if _THIM.fullmatch(value))]
+    patterns += [f"{one['name']}=.*" for one in container.get("env", ()) if "valueFrom" in one]
     mounts = _volume_mounts(spec, container) | dict.fromkeys((*_KUBELET_FILES, _TERMINATION_LOG), "rw") | {_TOKEN: "ro"}
     return {
         "layers": _layers(container["image"]),
@@ -117,7 +118,7 @@ def _create(pod, container):
     security = spec.get("securityContext", {}) | container.get("securityContext", {})
     variables = {}
     for one in container.get("env", ()):
-        variables[one["name"]] = _expanded(one["value"], variables)
+        variables[one["name"]] = _expanded(one["value"], variables) if "value" in one else "resolved"
     injected = {"HOSTNAME": pod["metadata"]["name"], "KUBERNETES_SERVICE_HOST": "192.0.2.1", "Fabric_NodeIPOrFQDN": "n"}
     dropped = {f"CAP_{name}" for name in security.get("capabilities", {}).get("drop", ())}
     mounts = _volume_mounts(spec, container) | dict.fromkeys(_KUBELET_FILES, "rw")

@@ -15,9 +15,9 @@ from pydantic import BaseModel
 from ccf_operator.api import ccf_settings, exposure, owned_keys
 from ccf_operator.api.cel_rules import PATTERNS
 from ccf_operator.api.compatibility import from_stored, to_stored
+from ccf_operator.api.pod_additions import IMAGE_PATTERN
 from ccf_operator.api.spec import (
     ALTERNATIVE_NAME_PATTERN,
-    IMAGE_PATTERN,
     QUANTITY_PATTERN,
     SUBJECT_NAME_PATTERN,
     CCFNetworkSpec,

@@ -124,17 +124,16 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: A reference to an object in the same namespace.
                   type: object
                   properties:
                     name:
-                      description: Name of the object, in the namespace of the network.
+                      description: Name of the object in the same namespace.
                       type: string
                       minLength: 1
                       maxLength: 253
                       x-kubernetes-validations:
                       - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                        message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        message: Use a name with only lower-case letters, digits, '-' and '.'.
                   required:
                   - name
               command:
@@ -150,16 +149,15 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                x-kubernetes-list-type: atomic
               env:
-                description: Environment variables of the CCF container.
+                description: Environment variables of the CCF container. CCF logs their values at startup, including those
+                  from Secrets, so prefer a Secret in `pods.volumes`.
                 type: array
                 maxItems: 64
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: An environment variable of the CCF container.
                   type: object
                   properties:
                     name:
@@ -170,12 +168,62 @@ spec:
                       - rule: self.matches(r'^[-._a-zA-Z][-._a-zA-Z0-9]*$')
                         message: Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.
                     value:
-                      description: Value of the variable. Do not use it for secrets, because CCF logs its environment at startup.
+                      description: Value of the variable.
                       type: string
                       maxLength: 4096
+                    valueFrom:
+                      description: Source of the value.
+                      type: object
+                      properties:
+                        secretKeyRef:
+                          description: Key of a Secret.
+                          type: object
+                          properties:
+                            name:
+                              description: Name of the object in the same namespace.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            key:
+                              description: Key in the ConfigMap or Secret.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                            optional:
+                              description: If true, it does not have to exist.
+                              type: boolean
+                          required:
+                          - key
+                          - name
+                        fieldRef:
+                          description: Field of the pod.
+                          type: object
+                          properties:
+                            fieldPath:
+                              description: Path of the field.
+                              type: string
+                              enum: &id003
+                              - metadata.name
+                              - metadata.namespace
+                              - spec.nodeName
+                              - status.podIP
+                              - status.hostIP
+                          required:
+                          - fieldPath
+                      x-kubernetes-validations:
+                      - rule: has(self.secretKeyRef) != has(self.fieldRef)
+                        message: Set exactly one of secretKeyRef and fieldRef.
                   required:
                   - name
-                  - value
+                  x-kubernetes-validations:
+                  - rule: has(self.value) != has(self.valueFrom)
+                    message: Set exactly one of value and valueFrom.
               enclave:
                 description: Platform that a CCF 6 image was built for. CCF 7 detects the platform automatically.
                 type: object
@@ -189,10 +237,10 @@ spec:
                     - Virtual
                     default: Virtual
                   file:
-                    description: Not allowed. Pass the application with the `--enclave-file` argument in `command`.
+                    description: Not allowed.
                     type: string
                   type:
-                    description: Not allowed. The enclave type is always Release.
+                    description: Not allowed.
                     type: string
                 x-kubernetes-validations:
                 - rule: '!has(self.file)'
@@ -209,7 +257,6 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: An initial member of the consortium.
                   type: object
                   properties:
                     name:
@@ -234,7 +281,7 @@ spec:
                               maxLength: 253
                               x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                message: Use a name with only lower-case letters, digits, '-' and '.'.
                             key:
                               description: Key in the ConfigMap.
                               type: string
@@ -273,7 +320,7 @@ spec:
                               maxLength: 253
                               x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                message: Use a name with only lower-case letters, digits, '-' and '.'.
                             key:
                               description: Key in the ConfigMap.
                               type: string
@@ -326,13 +373,13 @@ spec:
                     type: object
                     properties:
                       name:
-                        description: Name of the object, in the namespace of the network.
+                        description: Name of the object in the same namespace.
                         type: string
                         minLength: 1
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                     required:
                     - name
                   files:
@@ -347,7 +394,6 @@ spec:
                       x-kubernetes-validations:
                       - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
                         message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
-                    x-kubernetes-list-type: atomic
                 required:
                 - configMapRef
               recoveryThreshold:
@@ -384,7 +430,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                   accessMode:
                     description: 'Access mode of the PVCs. After the service is created, you can change it only to the mode
                       that all PVCs have. ReadWriteOncePod guarantees that only one pod mounts a volume, if the storage driver
@@ -548,7 +594,7 @@ spec:
                         maxLength: 253
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                          message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                          message: Use a name with only lower-case letters, digits, '-' and '.'.
                       policy:
                         description: 'How long a candidate waits for its VolumeSnapshot. BestEffort: until the snapshot is
                           taken or rejected, or until the deadline passes. Required: until the snapshot is ready to use. After
@@ -608,13 +654,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                             required:
                             - name
                           serviceAccountName:
@@ -625,7 +671,7 @@ spec:
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
                             description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
                               exactly one of configMapKeyRef and secretKeyRef.
@@ -636,13 +682,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -659,13 +705,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -755,13 +801,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                             required:
                             - name
                           serviceAccountName:
@@ -772,7 +818,7 @@ spec:
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
                             description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
                               exactly one of configMapKeyRef and secretKeyRef.
@@ -783,13 +829,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -806,13 +852,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -853,13 +899,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                             required:
                             - name
                           serviceAccountName:
@@ -870,7 +916,7 @@ spec:
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
                             description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
                               exactly one of configMapKeyRef and secretKeyRef.
@@ -881,13 +927,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -904,13 +950,13 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object, in the namespace of the network.
+                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
                                     x-kubernetes-validations:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
                                     description: Key in the ConfigMap or Secret.
                                     type: string
@@ -935,7 +981,7 @@ spec:
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - claimName
                       prefix:
@@ -963,13 +1009,13 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object, in the namespace of the network.
+                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                                  message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
                             required:
                             - name
                           noProxy:
@@ -984,13 +1030,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                     x-kubernetes-validations:
@@ -1033,7 +1079,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                 required:
                 - source
                 x-kubernetes-validations:
@@ -1074,7 +1120,6 @@ spec:
                       x-kubernetes-validations:
                       - rule: self.matches(r'^(dNSName|iPAddress):[^\s:][^\s]*$')
                         message: Use a type and a value, such as dNSName:bank.example or iPAddress:192.0.2.7.
-                    x-kubernetes-list-type: atomic
                   serviceValidityDays:
                     description: Initial validity period of the service certificate, in days.
                     type: integer
@@ -1120,13 +1165,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                         required:
                         - name
                     required:
@@ -1156,7 +1201,7 @@ spec:
                       maxLength: 253
                       x-kubernetes-validations:
                       - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                        message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                        message: Use a name with only lower-case letters, digits, '-' and '.'.
                   resumedAt:
                     description: Change this value to retry a rollout that stopped after a failure. By convention, it is a
                       timestamp.
@@ -1252,19 +1297,18 @@ spec:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
                   directory:
-                    description: Not allowed. The operator gives each node its own ledger directory.
+                    description: Not allowed.
                     type: string
                   readOnlyDirectories:
-                    description: Not allowed. The operator gives each node its own ledger directory.
+                    description: Not allowed.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   maxReadSize:
-                    description: Not allowed. Use `memory.maxMsgSize`, which sets this in every supported release.
+                    description: Not allowed.
                     type: string
                   maxPendingAppendBytes:
-                    description: Not allowed. Use `memory.circuitSize`, which sets this in every supported release.
+                    description: Not allowed.
                     type: string
                 x-kubernetes-validations:
                 - rule: '!has(self.directory)'
@@ -1313,20 +1357,16 @@ spec:
                     format: int32
                     default: 3
                   directory:
-                    description: Not allowed. The operator gives each node its own snapshot directory, and backup nodes always
-                      fetch the primary's snapshots.
+                    description: Not allowed.
                     type: string
                   readOnlyDirectory:
-                    description: Not allowed. The operator gives each node its own snapshot directory, and backup nodes always
-                      fetch the primary's snapshots.
+                    description: Not allowed.
                     type: string
                   minTxCount:
-                    description: Not allowed. Use `snapshots.txCount` and `snapshots.timeInterval` to control when snapshots
-                      are created.
+                    description: Not allowed.
                     type: integer
                   backupFetch:
-                    description: Not allowed. The operator gives each node its own snapshot directory, and backup nodes always
-                      fetch the primary's snapshots.
+                    description: Not allowed.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-validations:
@@ -1446,13 +1486,13 @@ spec:
                         - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                           message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
                       maxConcurrentStreamsCount:
-                        description: Not allowed. This is an HTTP/2 setting, and the interfaces use HTTP/1.1.
+                        description: Not allowed.
                         type: integer
                       initialWindowSize:
-                        description: Not allowed. This is an HTTP/2 setting, and the interfaces use HTTP/1.1.
+                        description: Not allowed.
                         type: string
                       maxFrameSize:
-                        description: Not allowed. This is an HTTP/2 setting, and the interfaces use HTTP/1.1.
+                        description: Not allowed.
                         type: string
                     x-kubernetes-validations:
                     - rule: '!has(self.maxConcurrentStreamsCount)'
@@ -1463,33 +1503,31 @@ spec:
                     - rule: '!has(self.maxFrameSize)'
                       message: Remove the field maxFrameSize. This is an HTTP/2 setting, and the interfaces use HTTP/1.1.
                   bindAddress:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: string
                   publishedAddress:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: string
                   protocol:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: string
                   appProtocol:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: string
                   endorsement:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   acceptedEndpoints:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   enabledOperatorFeatures:
-                    description: Not allowed. Clients, members, joining nodes and the operator depend on fixed interface settings.
+                    description: Not allowed.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
                 - rule: '(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > (has(self.maxOpenSessionsSoft)
                     ? self.maxOpenSessionsSoft : 1000)'
@@ -1516,6 +1554,160 @@ spec:
                 - rule: '!has(self.enabledOperatorFeatures)'
                   message: Remove the field enabledOperatorFeatures. Clients, members, joining nodes and the operator depend
                     on fixed interface settings.
+              extraInterfaces:
+                description: Additional RPC interfaces. Each is a port of the client, primary and headless Services, and is
+                  open to `networkPolicy.clients`.
+                type: array
+                maxItems: 8
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+                items:
+                  type: object
+                  properties:
+                    maxOpenSessionsSoft:
+                      description: Number of open sessions at which a node responds to new sessions with HTTP 503. CCF's default
+                        is 1000.
+                      type: integer
+                      minimum: 1
+                      maximum: 1000000
+                      format: int32
+                    maxOpenSessionsHard:
+                      description: Number of open sessions at which a node closes new connections. It must be greater than
+                        maxOpenSessionsSoft. CCF's default is 1010.
+                      type: integer
+                      minimum: 2
+                      maximum: 1000000
+                      format: int32
+                    forwardingTimeoutMs:
+                      description: Time in milliseconds that a backup node waits for the primary to respond to a forwarded
+                        request. CCF's default is 3000.
+                      type: integer
+                      minimum: 1
+                      maximum: 3600000
+                      format: int32
+                    redirections:
+                      description: If set, even to `{}`, a backup node responds to writes with HTTP 307 instead of forwarding
+                        them to the primary.
+                      type: object
+                      properties:
+                        primaryAddress:
+                          description: '`HOST:PORT` that leads only to the primary. If absent, redirects use the primary''s
+                            own DNS name.'
+                          type: string
+                          maxLength: 259
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')
+                            message: Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.
+                        backupAddress:
+                          description: '`HOST:PORT` for endpoints that require a backup node. If absent, redirects use the
+                            DNS name of a random backup node.'
+                          type: string
+                          maxLength: 259
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$')
+                            message: Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.
+                    httpConfiguration:
+                      description: Size limits for HTTP requests. CCF disconnects a client that exceeds them.
+                      type: object
+                      properties:
+                        maxBodySize:
+                          description: Maximum size of a request body. CCF's default is 1MB.
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
+                            message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
+                        maxHeaderSize:
+                          description: Maximum size of one request header. CCF's default is 16KB.
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
+                            message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
+                        maxHeadersCount:
+                          description: Maximum number of headers in one request. CCF's default is 256.
+                          type: integer
+                          minimum: 1
+                          maximum: 100000
+                          format: int32
+                        maxRequestTargetSize:
+                          description: Maximum size of a request's path and query. CCF's default is 16KB. Requires CCF 7.0.16
+                            or later.
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
+                            message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
+                    name:
+                      description: Name of the interface and of its port.
+                      type: string
+                      maxLength: 15
+                      x-kubernetes-validations:
+                      - rule: self.matches(r'^[a-z](-?[a-z0-9])*$')
+                        message: Use lower-case letters, digits and single '-' characters. Start with a letter.
+                      - rule: '!(self in [''client'', ''operator'', ''node'', ''join'', ''progress''])'
+                        message: Use another value. The operator reserves client, operator, node, join, progress.
+                    port:
+                      description: Port of the pods and of the Services.
+                      type: integer
+                      minimum: 1024
+                      maximum: 65535
+                      format: int32
+                      x-kubernetes-validations:
+                      - rule: '!(self in [8080, 8081, 8082, 8083, 8443, 8444])'
+                        message: Use another value. The operator reserves 8080, 8081, 8082, 8083, 8443, 8444.
+                    endorsement:
+                      description: Issuer of the TLS certificate. Defaults to the service.
+                      type: object
+                      properties:
+                        authority:
+                          description: Service, or Node for a self-signed certificate.
+                          type: string
+                          enum:
+                          - Service
+                          - Node
+                      required:
+                      - authority
+                    acceptedEndpoints:
+                      description: Regular expressions for the paths to serve, such as `/node/.*`. Defaults to all paths.
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      items:
+                        type: string
+                        maxLength: 256
+                        x-kubernetes-validations:
+                        - rule: '''''.matches(self) in [true, false] && !self.matches(''[(][?][^:]'')'
+                          message: Use a regular expression without flags or lookaheads, such as /node/.*.
+                  required:
+                  - name
+                  - port
+                  x-kubernetes-validations:
+                  - rule: '(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > (has(self.maxOpenSessionsSoft)
+                      ? self.maxOpenSessionsSoft : 1000)'
+                    message: 'maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start. Set both,
+                      for example maxOpenSessionsSoft: 2000 and maxOpenSessionsHard: 2010.'
+                x-kubernetes-validations:
+                - rule: self.all(i, self.exists_one(j, j.port == i.port))
+                  message: Give each port of the sidecars and of extraInterfaces its own name and number.
+              nodeData:
+                description: Public data that CCF stores with each node.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                properties:
+                  name:
+                    description: Not allowed.
+                    type: string
+                  volume:
+                    description: Not allowed.
+                    type: string
+                  generation:
+                    description: Not allowed.
+                    type: integer
+                x-kubernetes-validations:
+                - rule: '!has(self.name) && !has(self.volume) && !has(self.generation)'
+                  message: The operator sets name, volume and generation. Use other keys.
               services:
                 description: Settings of the Services for clients and for members. Changing them replaces no node. List their
                   external DNS names and IP addresses in `certificates.subjectAltNames`.
@@ -1556,7 +1748,6 @@ spec:
                           x-kubernetes-validations:
                           - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
                             message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
-                        x-kubernetes-list-type: atomic
                       loadBalancerClass:
                         description: Load balancer implementation. If absent, the cluster's default applies.
                         type: string
@@ -1613,7 +1804,6 @@ spec:
                           x-kubernetes-validations:
                           - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
                             message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
-                        x-kubernetes-list-type: atomic
                       loadBalancerClass:
                         description: Load balancer implementation. If absent, the cluster's default applies.
                         type: string
@@ -1669,7 +1859,6 @@ spec:
                           x-kubernetes-validations:
                           - rule: self.matches(r'^((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])[.]){3}(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])/(3[0-2]|[12]?[0-9])$')
                             message: Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.
-                        x-kubernetes-list-type: atomic
                       loadBalancerClass:
                         description: Load balancer implementation. If absent, the cluster's default applies.
                         type: string
@@ -1707,7 +1896,6 @@ spec:
                     type: array
                     maxItems: 64
                     items:
-                      description: A NetworkPolicy peer. Set either ipBlock, or one or both selectors.
                       type: object
                       properties:
                         podSelector:
@@ -1723,14 +1911,12 @@ spec:
                           description: Selects external IP ranges with `cidr` and `except`.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                    x-kubernetes-list-type: atomic
                   members:
                     description: Peers of the members, which can connect in addition to `clients`. Members use the client
                       interface, so these peers can also reach the application.
                     type: array
                     maxItems: 64
                     items:
-                      description: A NetworkPolicy peer. Set either ipBlock, or one or both selectors.
                       type: object
                       properties:
                         podSelector:
@@ -1746,7 +1932,6 @@ spec:
                           description: Selects external IP ranges with `cidr` and `except`.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                    x-kubernetes-list-type: atomic
               dnsSuffix:
                 description: DNS zone for nodes that cannot use cluster DNS. Each node publishes the name `<node>.<network>-nodes.<namespace>.<dnsSuffix>`,
                   and the operator annotates the headless Service so that external-dns creates the records. The nodes and
@@ -1835,7 +2020,6 @@ spec:
                     type: array
                     maxItems: 16
                     items:
-                      description: A server from which a node fetches the endorsements of its hardware.
                       type: object
                       properties:
                         type:
@@ -1858,7 +2042,6 @@ spec:
                           format: int32
                       required:
                       - type
-                    x-kubernetes-list-type: atomic
                   hostDataTransparentStatementPath:
                     description: Path of a transparent statement (SCITT) about the host data, which a node presents when it
                       joins. Requires CCF 7.0.0 or later.
@@ -1866,8 +2049,8 @@ spec:
                     minLength: 1
                     maxLength: 4096
               confidential:
-                description: If set, the nodes run on AMD SEV-SNP in pods that contain only the CCF container. This has not
-                  been tested on confidential hardware.
+                description: If set, the nodes run on AMD SEV-SNP in pods that contain no code from the operator. This has
+                  not been tested on confidential hardware.
                 type: object
                 properties:
                   platform:
@@ -1887,13 +2070,13 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object, in the namespace of the network.
+                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
                             x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
                           key:
                             description: Key in the ConfigMap or Secret.
                             type: string
@@ -2119,7 +2302,7 @@ spec:
                                 : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                       limits:
-                        description: Maximum resources that a helper pod can use.
+                        description: Maximum resources that a container can use.
                         type: object
                         properties:
                           cpu:
@@ -2161,6 +2344,380 @@ spec:
                         == string ? quantity(self.limits.ephemeral__dash__storage) : quantity(''0'').add(int(self.limits.ephemeral__dash__storage))))'
                       message: requests.ephemeral-storage cannot exceed limits.ephemeral-storage. Lower the request or raise
                         the limit.
+                  sidecars:
+                    description: Additional containers of the node pods. They start after CCF, have its user and restrictions,
+                      are not restarted, and get 2 seconds to stop.
+                    type: array
+                    maxItems: 4
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          description: Name of the container.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                            message: Use lower-case letters, digits and '-'. Start with a letter.
+                          - rule: '!(self in [''ccf'', ''stage'', ''sync'', ''sender'', ''scanner'', ''explorer''])'
+                            message: Use another value. The operator reserves ccf, stage, sync, sender, scanner, explorer.
+                        image:
+                          description: Container image.
+                          type: string
+                          minLength: 1
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^\S+$')
+                            message: Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.
+                        imagePullPolicy:
+                          description: Pull policy of the image. Defaults to IfNotPresent.
+                          type: string
+                          enum:
+                          - Always
+                          - IfNotPresent
+                          - Never
+                        command:
+                          description: Replaces the image's entrypoint.
+                          type: array
+                          maxItems: 64
+                          items:
+                            type: string
+                            maxLength: 4096
+                        args:
+                          description: Arguments of the entrypoint.
+                          type: array
+                          maxItems: 64
+                          items:
+                            type: string
+                            maxLength: 4096
+                        env:
+                          description: Environment variables.
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                          items:
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the variable.
+                                type: string
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[-._a-zA-Z][-._a-zA-Z0-9]*$')
+                                  message: Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.
+                              value:
+                                description: Value of the variable.
+                                type: string
+                                maxLength: 4096
+                              valueFrom:
+                                description: Source of the value.
+                                type: object
+                                properties:
+                                  secretKeyRef:
+                                    description: Key of a Secret.
+                                    type: object
+                                    properties:
+                                      name:
+                                        description: Name of the object in the same namespace.
+                                        type: string
+                                        minLength: 1
+                                        maxLength: 253
+                                        x-kubernetes-validations:
+                                        - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                          message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                      key:
+                                        description: Key in the ConfigMap or Secret.
+                                        type: string
+                                        minLength: 1
+                                        maxLength: 253
+                                        x-kubernetes-validations:
+                                        - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                          message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                      optional:
+                                        description: If true, it does not have to exist.
+                                        type: boolean
+                                    required:
+                                    - key
+                                    - name
+                                  fieldRef:
+                                    description: Field of the pod.
+                                    type: object
+                                    properties:
+                                      fieldPath:
+                                        description: Path of the field.
+                                        type: string
+                                        enum: *id003
+                                    required:
+                                    - fieldPath
+                                x-kubernetes-validations:
+                                - rule: has(self.secretKeyRef) != has(self.fieldRef)
+                                  message: Set exactly one of secretKeyRef and fieldRef.
+                            required:
+                            - name
+                            x-kubernetes-validations:
+                            - rule: has(self.value) != has(self.valueFrom)
+                              message: Set exactly one of value and valueFrom.
+                        ports:
+                          description: Ports that the NetworkPolicy opens to `networkPolicy.clients`.
+                          type: array
+                          maxItems: 8
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                          items:
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the port.
+                                type: string
+                                maxLength: 15
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z](-?[a-z0-9])*$')
+                                  message: Use lower-case letters, digits and single '-' characters. Start with a letter.
+                                - rule: '!(self in [''client'', ''operator'', ''node'', ''join'', ''progress''])'
+                                  message: Use another value. The operator reserves client, operator, node, join, progress.
+                              containerPort:
+                                description: TCP port number.
+                                type: integer
+                                minimum: 1024
+                                maximum: 65535
+                                format: int32
+                                x-kubernetes-validations:
+                                - rule: '!(self in [8080, 8081, 8082, 8083, 8443, 8444])'
+                                  message: Use another value. The operator reserves 8080, 8081, 8082, 8083, 8443, 8444.
+                            required:
+                            - containerPort
+                            - name
+                        resources:
+                          description: Resources, in addition to `pods.resources`.
+                          type: object
+                          properties:
+                            requests:
+                              description: Resources to reserve.
+                              type: object
+                              properties:
+                                cpu:
+                                  description: CPU, such as `250m`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                                memory:
+                                  description: Memory, such as `256Mi`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                                ephemeral-storage:
+                                  description: Local disk space, such as `1Gi`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                            limits:
+                              description: Maximum resources that a container can use.
+                              type: object
+                              properties:
+                                cpu:
+                                  description: CPU, such as `250m`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                                memory:
+                                  description: Memory, such as `256Mi`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                                ephemeral-storage:
+                                  description: Local disk space, such as `1Gi`.
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-validations:
+                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                      : self >= 0'
+                                    message: Use a quantity such as 500m, 2 or 256Mi.
+                          x-kubernetes-validations:
+                          - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)
+                              || !(type(self.requests.cpu) == string ? quantity(self.requests.cpu) : quantity(''0'').add(int(self.requests.cpu))).isGreaterThan((type(self.limits.cpu)
+                              == string ? quantity(self.limits.cpu) : quantity(''0'').add(int(self.limits.cpu))))'
+                            message: requests.cpu cannot exceed limits.cpu. Lower the request or raise the limit.
+                          - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory)
+                              || !(type(self.requests.memory) == string ? quantity(self.requests.memory) : quantity(''0'').add(int(self.requests.memory))).isGreaterThan((type(self.limits.memory)
+                              == string ? quantity(self.limits.memory) : quantity(''0'').add(int(self.limits.memory))))'
+                            message: requests.memory cannot exceed limits.memory. Lower the request or raise the limit.
+                          - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.ephemeral__dash__storage)
+                              || !has(self.limits.ephemeral__dash__storage) || !(type(self.requests.ephemeral__dash__storage)
+                              == string ? quantity(self.requests.ephemeral__dash__storage) : quantity(''0'').add(int(self.requests.ephemeral__dash__storage))).isGreaterThan((type(self.limits.ephemeral__dash__storage)
+                              == string ? quantity(self.limits.ephemeral__dash__storage) : quantity(''0'').add(int(self.limits.ephemeral__dash__storage))))'
+                            message: requests.ephemeral-storage cannot exceed limits.ephemeral-storage. Lower the request
+                              or raise the limit.
+                        volumeMounts:
+                          description: Volumes to mount.
+                          type: array
+                          maxItems: 16
+                          x-kubernetes-list-map-keys:
+                          - mountPath
+                          x-kubernetes-list-type: map
+                          items:
+                            type: object
+                            properties:
+                              name:
+                                description: Name of a volume in `pods.volumes`.
+                                type: string
+                                maxLength: 63
+                              mountPath:
+                                description: Path in the container.
+                                type: string
+                                maxLength: 256
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)+$')
+                                  message: Use an absolute path without '..' or a trailing slash, such as /etc/app.
+                              subPath:
+                                description: Part of the volume to mount.
+                                type: string
+                                maxLength: 256
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*$')
+                                  message: Use a relative path without '..', such as ca.pem.
+                              readOnly:
+                                description: If true, the mount is read-only.
+                                type: boolean
+                            required:
+                            - mountPath
+                            - name
+                      required:
+                      - image
+                      - name
+                    x-kubernetes-validations:
+                    - rule: self.all(s, (!has(s.ports) || s.ports.all(p, self.exists_one(t, has(t.ports) && t.ports.exists(q,
+                        q.name == p.name || q.containerPort == p.containerPort)))))
+                      message: Give each port of the sidecars and of extraInterfaces its own name and number.
+                  volumes:
+                    description: Additional volumes of the node pods.
+                    type: array
+                    maxItems: 16
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          description: Name of the volume.
+                          type: string
+                          maxLength: 63
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                            message: Use lower-case letters, digits and '-'. Start with a letter.
+                          - rule: '!(self in [''ledger'', ''config'', ''work''])'
+                            message: Use another value. The operator reserves ledger, config, work.
+                        configMap:
+                          description: ConfigMap that provides the files.
+                          type: object
+                          properties:
+                            name:
+                              description: Name of the object in the same namespace.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            optional:
+                              description: If true, it does not have to exist.
+                              type: boolean
+                          required:
+                          - name
+                        secret:
+                          description: Secret that provides the files.
+                          type: object
+                          properties:
+                            secretName:
+                              description: Name of the Secret.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            optional:
+                              description: If true, it does not have to exist.
+                              type: boolean
+                          required:
+                          - secretName
+                        emptyDir:
+                          description: Directory that is deleted with the pod.
+                          type: object
+                          properties:
+                            medium:
+                              description: If Memory, the directory is a tmpfs.
+                              type: string
+                            sizeLimit:
+                              description: Size above which the kubelet evicts the pod.
+                              maxLength: 32
+                              x-kubernetes-int-or-string: true
+                              x-kubernetes-validations:
+                              - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
+                                  : self >= 0'
+                                message: Use a quantity such as 500m, 2 or 256Mi.
+                      required:
+                      - name
+                      x-kubernetes-validations:
+                      - rule: '[has(self.configMap), has(self.secret), has(self.emptyDir)].exists_one(given, given)'
+                        message: Set exactly one of configMap, secret and emptyDir. Other volume types could reach a ledger.
+                  volumeMounts:
+                    description: Additional mounts of the CCF container.
+                    type: array
+                    maxItems: 16
+                    x-kubernetes-list-map-keys:
+                    - mountPath
+                    x-kubernetes-list-type: map
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          description: Name of a volume in `pods.volumes`.
+                          type: string
+                          maxLength: 63
+                        mountPath:
+                          description: Path in the container.
+                          type: string
+                          maxLength: 256
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)+$')
+                            message: Use an absolute path without '..' or a trailing slash, such as /etc/app.
+                          - rule: '!self.matches(''^/(ledger|config|work|dev|proc|sys)(/|$)'')'
+                            message: Use a path outside /ledger, /config, /work, /dev, /proc and /sys.
+                        subPath:
+                          description: Part of the volume to mount.
+                          type: string
+                          maxLength: 256
+                          x-kubernetes-validations:
+                          - rule: self.matches(r'^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*$')
+                            message: Use a relative path without '..', such as ca.pem.
+                        readOnly:
+                          description: If true, the mount is read-only.
+                          type: boolean
+                      required:
+                      - mountPath
+                      - name
                   nodeSelector:
                     description: 'Labels that a Kubernetes node must have to run the pods. With `confidential`, they apply
                       only to the node pods, and are merged into the default `virtualization: virtualnode2`.'
@@ -2172,7 +2729,6 @@ spec:
                     type: array
                     maxItems: 64
                     items:
-                      description: A toleration, in the same format as in a pod spec.
                       type: object
                       properties:
                         key:
@@ -2197,8 +2753,6 @@ spec:
                         tolerationSeconds:
                           description: Seconds to tolerate a NoExecute taint.
                           type: integer
-                          format: int64
-                    x-kubernetes-list-type: atomic
                   priorityClassName:
                     description: PriorityClass of the node pods and the helper pods.
                     type: string
@@ -2206,7 +2760,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                   serviceAccountName:
                     description: ServiceAccount of the node pods and the helper pods. Its token is never mounted. The ServiceAccount
                       of a backup location takes precedence.
@@ -2215,7 +2769,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                   runAsUser:
                     description: User ID and group ID that CCF runs as. It cannot be root. It cannot be changed after the
                       service is created, because only this user can read the ledger files.
@@ -2271,7 +2825,7 @@ spec:
                     maxLength: 253
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                      message: Use an object name that consists of lower-case letters, digits, '-' and '.'.
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
                   supplementalGroups:
                     description: Additional group IDs of the CCF process, for example the group that can open the attestation
                       device.
@@ -2282,7 +2836,6 @@ spec:
                       minimum: 1
                       maximum: 2147483647
                       format: int32
-                    x-kubernetes-list-type: atomic
                   securityContext:
                     description: Additional security settings for all pods of the network, such as profiles that a policy
                       requires.
@@ -2296,7 +2849,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: &id003
+                            enum: &id004
                             - RuntimeDefault
                             - Localhost
                           localhostProfile:
@@ -2319,7 +2872,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: *id003
+                            enum: *id004
                           localhostProfile:
                             description: Name of the profile. Required if type is Localhost, and not allowed otherwise.
                             type: string
@@ -2339,30 +2892,25 @@ spec:
                         - Merge
                         - Strict
                       runAsUser:
-                        description: Not allowed. Use `pods.runAsUser`, which sets the user, the group and the volume owner.
+                        description: Not allowed.
                         type: integer
-                        format: int64
                       runAsGroup:
-                        description: Not allowed. Use `pods.runAsUser`, which sets the user, the group and the volume owner.
+                        description: Not allowed.
                         type: integer
-                        format: int64
                       fsGroup:
-                        description: Not allowed. Use `pods.runAsUser`, which sets the user, the group and the volume owner.
+                        description: Not allowed.
                         type: integer
-                        format: int64
                       runAsNonRoot:
-                        description: Not allowed. The pods never run as root.
+                        description: Not allowed.
                         type: boolean
                       supplementalGroups:
-                        description: Not allowed. Use `pods.supplementalGroups`.
+                        description: Not allowed.
                         type: array
                         maxItems: 64
                         items:
                           type: integer
-                          format: int64
-                        x-kubernetes-list-type: atomic
                       seLinuxOptions:
-                        description: Not allowed. Use `pods.seLinuxOptions`.
+                        description: Not allowed.
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-validations:
@@ -2380,7 +2928,6 @@ spec:
                     - topologyKey
                     x-kubernetes-list-type: map
                     items:
-                      description: A constraint that spreads CCF nodes across topology domains, such as racks.
                       type: object
                       properties:
                         topologyKey:
@@ -2410,16 +2957,20 @@ spec:
                     description: Whether running each CCF node on a different Kubernetes node is required or only preferred.
                       With `confidential`, it is always only preferred.
                     type: string
-                    enum: &id004
+                    enum: &id005
                     - Required
                     - Preferred
                     default: Required
                   zoneSpread:
                     description: Whether spreading the CCF nodes across zones is required or only preferred.
                     type: string
-                    enum: *id004
+                    enum: *id005
                     default: Preferred
                 x-kubernetes-validations:
+                - rule: (!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name
+                    == m.name))) && (!has(self.sidecars) || self.sidecars.all(s, (!has(s.volumeMounts) || s.volumeMounts.all(m,
+                    has(self.volumes) && self.volumes.exists(v, v.name == m.name)))))
+                  message: Each mount must name a volume in pods.volumes. You cannot mount the operator's volumes.
                 - rule: '!has(self.labels) || !self.labels.exists(k, k.startsWith(''ccf.dev/'') || k == ''app.kubernetes.io/name''
                     || k == ''app.kubernetes.io/managed-by'')'
                   message: The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix
@@ -2446,47 +2997,44 @@ spec:
                 - Json
                 default: Text
               network:
-                description: Not allowed. The operator assigns the names and ports that nodes use. Set limits for clients
-                  in `clientInterface`.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               sealingRecovery:
-                description: Not allowed. The operator chooses the ledger to recover. If the nodes chose, they could choose
-                  a ledger that lacks committed transactions.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               nodeCertificate:
-                description: Not allowed. Configure node and service certificates in `certificates`.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               nodeDataJsonFile:
-                description: Not allowed. The operator uses the node data to record the name of the pod.
+                description: Not allowed.
                 type: string
               nodeClientInterface:
-                description: Not allowed. A pod has only one network interface.
+                description: Not allowed.
                 type: string
               pendingNodeTimeout:
-                description: Not allowed. The value is always 0s, because otherwise each join retry grows the ledger.
+                description: Not allowed.
                 type: string
               nodeToNode:
-                description: Not allowed. Use `memory.maxMsgSize`, which sets this in every supported release.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               observability:
-                description: Not allowed. CCF's trace export is experimental, and it is neither encrypted nor authenticated.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               filesCleanup:
-                description: Not allowed. The operator deletes unneeded files after it verifies the ledger. Use `storage.retention`
-                  and `snapshots.keep`.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               outputFiles:
-                description: Not allowed. The operator writes these files to the volume if they are needed.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               logging:
-                description: Not allowed. Use `logLevel` and `logFormat`.
+                description: Not allowed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -2494,6 +3042,9 @@ spec:
             - image
             - members
             x-kubernetes-validations:
+            - rule: (!has(self.pods.sidecars) || self.pods.sidecars.all(s, (!has(s.ports) || s.ports.all(p, (!has(self.extraInterfaces)
+                || self.extraInterfaces.all(i, i.name != p.name && i.port != p.containerPort))))))
+              message: Give each port of the sidecars and of extraInterfaces its own name and number.
             - rule: '!has(self.confidential) || !has(self.pods.runtimeClassName)'
               message: pods.runtimeClassName cannot be used with confidential, because the platform provides the runtime.
                 Remove it.
@@ -2529,15 +3080,16 @@ spec:
               message: certificates.serviceValidityDays exceeds serviceConfiguration.maximumServiceCertificateValidityDays.
                 Lower it, or raise the limit.
             - rule: '!has(self.network)'
-              message: Remove the field network. The operator assigns the names and ports that nodes use. Set limits for clients
-                in `clientInterface`.
+              message: Remove the field network. The operator assigns the names and ports that nodes use. Use `clientInterface`
+                and `extraInterfaces`.
             - rule: '!has(self.sealingRecovery)'
               message: Remove the field sealingRecovery. The operator chooses the ledger to recover. If the nodes chose, they
                 could choose a ledger that lacks committed transactions.
             - rule: '!has(self.nodeCertificate)'
               message: Remove the field nodeCertificate. Configure node and service certificates in `certificates`.
             - rule: '!has(self.nodeDataJsonFile)'
-              message: Remove the field nodeDataJsonFile. The operator uses the node data to record the name of the pod.
+              message: Remove the field nodeDataJsonFile. The operator uses the node data to record the name of the pod. Add
+                keys in `nodeData`.
             - rule: '!has(self.nodeClientInterface)'
               message: Remove the field nodeClientInterface. A pod has only one network interface.
             - rule: '!has(self.pendingNodeTimeout)'
@@ -2556,14 +3108,13 @@ spec:
             - rule: '!has(self.logging)'
               message: Remove the field logging. Use `logLevel` and `logFormat`.
           status:
-            description: The observed state of the CCF network. A field whose description starts with "Internal:" is the operator's
+            description: The observed state of the CCF network. A field whose description starts with "Internal" is the operator's
               bookkeeping. Do not rely on it in scripts or alerts.
             type: object
             properties:
               observedGeneration:
                 description: Value of `metadata.generation` that this status is based on. It is -1 before the first reconcile.
                 type: integer
-                format: int64
               phase:
                 description: Lifecycle phase of the network.
                 type: string
@@ -2636,7 +3187,6 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   errno:
                     description: Set to `ENOSPC` if the kind is RemoveObstacle and a volume does not have enough free space.
                     type: string
@@ -2644,7 +3194,6 @@ spec:
                     description: Additional free space that is needed, in bytes. Set if the kind is RemoveObstacle and a volume
                       is too full.
                     type: integer
-                    format: int64
                   decision:
                     description: Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide.
                     type: string
@@ -2674,7 +3223,6 @@ spec:
                 - type
                 x-kubernetes-list-type: map
                 items:
-                  description: A Kubernetes condition (`metav1.Condition`).
                   type: object
                   properties:
                     type:
@@ -2703,7 +3251,6 @@ spec:
                     observedGeneration:
                       description: Value of `metadata.generation` that the condition is based on.
                       type: integer
-                      format: int64
                   required:
                   - lastTransitionTime
                   - reason
@@ -2714,7 +3261,6 @@ spec:
                   a kubelet, CCF or the network. An item is removed when the problem is resolved.
                 type: array
                 items:
-                  description: A problem that prevents the network from reaching its desired state.
                   type: object
                   properties:
                     source:
@@ -2742,7 +3288,6 @@ spec:
                     missingBytes:
                       description: For a volume that is too full, the additional free space that is needed in bytes, if known.
                       type: integer
-                      format: int64
                     since:
                       description: Time when the problem was first seen.
                       type: string
@@ -2752,14 +3297,11 @@ spec:
                   - reason
                   - since
                   - source
-                x-kubernetes-list-type: atomic
               unexpectedAnswers:
                 description: Current responses from CCF nodes that the operator cannot use, at most three for each node. After
                   one minute, the node also appears in `obstacles`.
                 type: array
                 items:
-                  description: A response from a CCF node that the operator cannot use, and that is not normal for the node's
-                    situation.
                   type: object
                   properties:
                     node:
@@ -2771,7 +3313,6 @@ spec:
                     statusCode:
                       description: HTTP status code. Absent if the node did not respond.
                       type: integer
-                      format: int64
                     code:
                       description: CCF's error code, such as `FrontendNotOpen`, if there is one.
                       type: string
@@ -2786,7 +3327,6 @@ spec:
                   - endpoint
                   - node
                   - since
-                x-kubernetes-list-type: atomic
               deletion:
                 description: Objects that the network depends on and that are being deleted or are missing.
                 type: object
@@ -2808,14 +3348,12 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 required:
                 - objects
                 - reason
               nodesTotal:
                 description: Number of nodes that are running or starting. The scale subresource uses this field.
                 type: integer
-                format: int64
               readyNodes:
                 description: Number of serving nodes and number of desired nodes, such as 2/3.
                 type: string
@@ -2825,7 +3363,6 @@ spec:
               recoveries:
                 description: Number of disaster recoveries that this network has completed.
                 type: integer
-                format: int64
               ccf:
                 description: The CCF release that the network runs. Absent while the version is unknown.
                 type: object
@@ -2858,13 +3395,11 @@ spec:
                     description: Service certificate (PEM) from before the last recovery.
                     type: string
                   overlapEnded:
-                    description: 'Internal: Whether the previous certificate has been removed from the bundle that clients
-                      trust.'
+                    description: Internal.
                     type: boolean
                   recoveryCount:
                     description: Number of recoveries that CCF reports for the service.
                     type: integer
-                    format: int64
                   createTxID:
                     description: TxID at which the service was created.
                     type: string
@@ -2887,10 +3422,8 @@ spec:
                         description: Oldest CCF version among the trusted nodes that responded most recently.
                         type: string
                       runningSince:
-                        description: 'Internal: Sequence number after which no version older than `running` has written to
-                          the ledger.'
+                        description: Internal.
                         type: integer
-                        format: int64
                     required:
                     - newest
                     - oldest
@@ -2900,7 +3433,6 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   approvedLoss:
                     description: Possible data loss that an administrator approved for this service, if any. The views and
                       TxIDs of the lost transactions can be reused for different transactions.
@@ -2935,7 +3467,6 @@ spec:
                     description: Observations that support the verdict, one for each node.
                     type: array
                     items:
-                      description: What the operator observed about one node in the consensus configuration.
                       type: object
                       properties:
                         node:
@@ -2946,7 +3477,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: &id005
+                          enum: &id006
                           - Primary
                           - Backup
                           - NoPrimary
@@ -2975,7 +3506,6 @@ spec:
                       required:
                       - at
                       - node
-                    x-kubernetes-list-type: atomic
               governance:
                 description: Proposals, votes and recovery shares of the members. Set only while the members need to act.
                 type: object
@@ -2986,7 +3516,6 @@ spec:
                   recoveryThreshold:
                     description: Number of recovery shares that a recovery requires.
                     type: integer
-                    format: int64
                   members:
                     description: Summary of the members of the service.
                     type: object
@@ -2995,35 +3524,29 @@ spec:
                         description: Number of active members. An active member has acknowledged the service's state and can
                           propose and vote.
                         type: integer
-                        format: int64
                       total:
                         description: Total number of members.
                         type: integer
-                        format: int64
                       notActive:
                         description: Members that are not active yet.
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       recovery:
                         description: Active members that hold a recovery share.
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                     required:
                     - active
                     - total
                   openProposals:
                     description: Number of open proposals.
                     type: integer
-                    format: int64
                   proposals:
                     description: Up to ten open proposals. Proposals that open the service are listed first.
                     type: array
                     items:
-                      description: An open governance proposal.
                       type: object
                       properties:
                         id:
@@ -3037,7 +3560,6 @@ spec:
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         opens:
                           description: Whether the proposal opens exactly the service that the operator asks the members to
                             open.
@@ -3051,19 +3573,16 @@ spec:
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         missing:
                           description: Active members that have not voted.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                       required:
                       - actions
                       - id
                       - proposer
                       - state
-                    x-kubernetes-list-type: atomic
                   shares:
                     description: Submitted recovery shares, as reported by the members' `kubectl ccf` plugins. Set only while
                       the service waits for shares.
@@ -3072,17 +3591,14 @@ spec:
                       submitted:
                         description: Number of submitted shares, according to the last report.
                         type: integer
-                        format: int64
                       threshold:
                         description: Number of shares that the recovery requires.
                         type: integer
-                        format: int64
                       reportedBy:
                         description: Members that have reported submitting their share.
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       at:
                         description: Time of the last report.
                         type: string
@@ -3124,13 +3640,11 @@ spec:
                   seqno:
                     description: Sequence number at which the configuration was set.
                     type: integer
-                    format: int64
                   nodes:
                     description: CCF node IDs in the configuration.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   pending:
                     description: Later configurations that were not yet committed when the operator last saw them.
                     type: array
@@ -3138,8 +3652,6 @@ spec:
                       type: array
                       items:
                         type: string
-                      x-kubernetes-list-type: atomic
-                    x-kubernetes-list-type: atomic
                   service:
                     description: Key fingerprint of the service that the configuration belongs to.
                     type: string
@@ -3153,26 +3665,22 @@ spec:
                 - seqno
                 - service
               counters:
-                description: 'Internal: Counters that number nodes, volumes and attempts. They never decrease.'
+                description: Internal.
                 type: object
                 properties:
                   nextNode:
-                    description: 'Internal: Number of the next node.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   nextVolume:
-                    description: 'Internal: Number of the next volume.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   nextAttempt:
-                    description: 'Internal: Number of the next attempt.'
+                    description: Internal.
                     type: integer
-                    format: int64
               runAsUser:
                 description: User ID that owns the files on the volumes. Pods run as this user, even if the spec has a different
                   value.
                 type: integer
-                format: int64
               periodicByDefault:
                 description: Whether an absent `spec.storage.durability` means Periodic. Absent for a network that an operator
                   release without that field created.
@@ -3184,7 +3692,6 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: The record of one CCF node. Each node has one pod at a time, one process and one CCF node ID.
                   type: object
                   properties:
                     name:
@@ -3197,7 +3704,6 @@ spec:
                       description: Generation of the volume that the node writes. A generation is a directory that only one
                         node ever writes.
                       type: integer
-                      format: int64
                     command:
                       description: CCF command that the node was started with.
                       type: string
@@ -3208,19 +3714,16 @@ spec:
                     attempt:
                       description: Number of the recovery attempt that the node was created for.
                       type: integer
-                      format: int64
                     joinTarget:
-                      description: 'Internal: Name of the node that this node joins through.'
+                      description: Internal.
                       type: string
                     joinAddress:
-                      description: 'Internal: Address (host:port) that this node joins through. It is fixed when the node
-                        is planned.'
+                      description: Internal.
                       type: string
                     joinPort:
                       description: Port on which this node accepts join requests and serves snapshots. It is fixed when the
                         node is planned. Absent if a previous operator release planned the node without this port.
                       type: integer
-                      format: int64
                     dnsSuffix:
                       description: Value of `spec.dnsSuffix` when the node was planned. If absent, the node publishes its
                         name in cluster DNS.
@@ -3258,7 +3761,6 @@ spec:
                         latencyMs:
                           description: Duration of one synchronous write in milliseconds, measured before CCF started.
                           type: integer
-                          format: int64
                       required:
                       - mode
                     closedEndpoints:
@@ -3267,9 +3769,8 @@ spec:
                       type: array
                       items:
                         type: string
-                      x-kubernetes-list-type: atomic
                     serviceCertificate:
-                      description: 'Internal: Certificate (PEM) of the service that the node joins or, for a candidate, recovers.'
+                      description: Internal.
                       type: string
                     plannedAt:
                       description: Time when the operator planned the node. The operator records a node before it creates
@@ -3277,54 +3778,47 @@ spec:
                       type: string
                       format: date-time
                     podUid:
-                      description: 'Internal: UID of the node''s pod. Set after the pod is created.'
+                      description: Internal.
                       type: string
                     staging:
-                      description: 'Internal: Set if a staging pod prepares the volume instead of an init container. It is
-                        fixed when the node is planned. Until the node''s own pod exists, the other fields describe the staging
-                        pod.'
+                      description: Internal.
                       type: object
                       properties:
                         podUid:
-                          description: 'Internal: UID of the staging pod. Set after the pod is created.'
+                          description: Internal.
                           type: string
                         report:
-                          description: 'Internal: Report of the staging pod. Set after it has succeeded.'
+                          description: Internal.
                           type: string
                     placement:
-                      description: 'Internal: Guidance for the scheduler. It is fixed when a joining node is planned. Absent
-                        if the operator could not list the Kubernetes nodes.'
+                      description: Internal.
                       type: object
                       properties:
                         uncounted:
-                          description: 'Internal: Nodes that will leave, and that the pod''s spread constraints do not count.'
+                          description: Internal.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         zones:
-                          description: 'Internal: Zones that the pod prefers.'
+                          description: Internal.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         fallbackZones:
-                          description: 'Internal: Zones that it prefers if those are full.'
+                          description: Internal.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         fullZones:
-                          description: 'Internal: Zones in which the previous pod for this place could not be scheduled.'
+                          description: Internal.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         tentative:
-                          description: 'Internal: Whether the operator accepts a worse place if the pod is not scheduled soon.'
+                          description: Internal.
                           type: boolean
                         failed:
-                          description: 'Internal: Whether the node was stopped for that reason.'
+                          description: Internal.
                           type: boolean
                     machine:
                       description: The Kubernetes node that the pod was scheduled on.
@@ -3337,10 +3831,10 @@ spec:
                           description: Zone of the Kubernetes node. Absent if it is unknown.
                           type: string
                         uid:
-                          description: 'Internal: UID of the Kubernetes node.'
+                          description: Internal.
                           type: string
                         bootId:
-                          description: 'Internal: Boot ID of the Kubernetes node while the pod ran on it.'
+                          description: Internal.
                           type: string
                       required:
                       - name
@@ -3368,20 +3862,14 @@ spec:
                       - SEV-SNP
                       - Other
                     imageVersion:
-                      description: 'Internal: CCF version of the image when the node was planned. The node''s configuration
-                        is written for this version. Absent if the version was unknown.'
+                      description: Internal.
                       type: string
                     snapshotIntervalMs:
-                      description: 'Internal: Interval in milliseconds at which the node creates snapshots while it is the
-                        primary. It is fixed when the node is planned. If absent, only the number of transactions triggers
-                        snapshots.'
+                      description: Internal.
                       type: integer
-                      format: int64
                     leastLedgerBytes:
-                      description: 'Internal: For a joining node, the known size of the ledger in bytes when the node was
-                        planned. The node does not start if its volume has no space for the part that it lacks.'
+                      description: Internal.
                       type: integer
-                      format: int64
                     certificateExpiresAt:
                       description: Expiry time of the certificate that the node presents.
                       type: string
@@ -3410,7 +3898,6 @@ spec:
                         lag:
                           description: Number of committed transactions that the node lacked at that time.
                           type: integer
-                          format: int64
                       required:
                       - reason
                       - since
@@ -3445,8 +3932,7 @@ spec:
                       required:
                       - since
                     unregisteredSince:
-                      description: 'Internal: For a responsive joining node, the time since which the primary has had no record
-                        of it. The node may be unable to reach the node that it joins through.'
+                      description: Internal.
                       type: string
                       format: date-time
                     rolledBackSince:
@@ -3483,11 +3969,9 @@ spec:
                         done:
                           description: Number of bytes read so far.
                           type: integer
-                          format: int64
                         total:
                           description: Total number of bytes to read, as far as known.
                           type: integer
-                          format: int64
                         at:
                           description: Time when the operator last saw progress.
                           type: string
@@ -3497,9 +3981,8 @@ spec:
                       - done
                       - total
                     tries:
-                      description: 'Internal: Number of earlier nodes that were planned in this node''s place and never started.'
+                      description: Internal.
                       type: integer
-                      format: int64
                     image:
                       description: Image of the `ccf` container. It is fixed when the node is planned. Absent if a previous
                         operator release planned the node.
@@ -3509,22 +3992,18 @@ spec:
                         read from the node's attestation report.
                       type: string
                     entrypoint:
-                      description: 'Internal: Command of the `ccf` container, without the arguments that the operator adds.
-                        It is fixed when the node is planned.'
+                      description: Internal.
                       type: array
                       items:
                         type: string
-                      x-kubernetes-list-type: atomic
                     specDigest:
-                      description: 'Internal: Digest of the spec fields that determine the node''s objects. The operator creates
-                        the objects only from a spec with this digest. If the digest changes before the node starts, the node
-                        is replaced.'
+                      description: Internal.
                       type: string
                     revision:
-                      description: 'Internal: Digest of the spec fields whose change causes a running node to be replaced.'
+                      description: Internal.
                       type: string
                     stageImage:
-                      description: 'Internal: Image of the init container. It is fixed when the node is planned.'
+                      description: Internal.
                       type: string
                     serving:
                       description: Whether the node serves clients, or will serve them as soon as its `backfill` is complete.
@@ -3556,51 +4035,38 @@ spec:
                       - Other
                       - Stranded
                     history:
-                      description: 'Internal: Settings that let the node start from a snapshot. If absent, a joining node
-                        copies the entire ledger.'
+                      description: Internal.
                       type: object
                       properties:
                         leastSnapshot:
-                          description: 'Internal: Lowest sequence number of a snapshot that the node can use. If absent, the
-                            node uses no snapshot.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         recentSnapshot:
-                          description: 'Internal: A joining node uses a snapshot before this sequence number only if no later
-                            snapshot is available.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         required:
-                          description: 'Internal: Whether a joining node must start from a snapshot at or after `leastSnapshot`.'
+                          description: Internal.
                           type: boolean
                         lineage:
-                          description: 'Internal: For a joining node, the generations of its volume that already hold a ledger.'
+                          description: Internal.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         service:
-                          description: 'Internal: Key fingerprint of the service that wrote that ledger. Absent if a previous
-                            service wrote it, or if its candidate did not check it for changes. The node then uses the ledger
-                            only as far as the data that it receives confirms it.'
+                          description: Internal.
                           type: string
                         until:
-                          description: 'Internal: TxID up to which that ledger is part of the joined service''s ledger. If
-                            absent, all of its committed transactions are.'
+                          description: Internal.
                           type: string
                         joins:
-                          description: 'Internal: Key fingerprint of the service that the node joins.'
+                          description: Internal.
                           type: string
                         backfill:
-                          description: 'Internal: Whether a joining node can start from a snapshot alone, before the earlier
-                            ledger is on its volume.'
+                          description: Internal.
                           type: boolean
                         compareMs:
-                          description: 'Internal: For a candidate, the time in milliseconds to spend checking previously verified
-                            files for changes before CCF starts. If absent, all files are checked first.'
+                          description: Internal.
                           type: integer
-                          format: int64
                     backfill:
                       description: Set while the node's volume may lack the ledger before its snapshot. Until the backfill
                         has copied that ledger, the node receives no client traffic and its volume cannot be used for recovery.
@@ -3613,11 +4079,9 @@ spec:
                             done:
                               description: Number of bytes read so far.
                               type: integer
-                              format: int64
                             total:
                               description: Total number of bytes to read, as far as known.
                               type: integer
-                              format: int64
                             at:
                               description: Time when the operator last saw progress.
                               type: string
@@ -3629,9 +4093,8 @@ spec:
                         failures:
                           description: Number of backfill pods that have failed.
                           type: integer
-                          format: int64
                         failedAt:
-                          description: 'Internal: Time when the operator saw the last failure.'
+                          description: Internal.
                           type: string
                           format: date-time
                         message:
@@ -3643,7 +4106,6 @@ spec:
                         missingBytes:
                           description: Additional free space, in bytes, that the backfill needed, if known.
                           type: integer
-                          format: int64
                     writeCheck:
                       description: Whether the node's writes reach its volume. Set only if its pod has a RuntimeClass.
                       type: object
@@ -3676,8 +4138,7 @@ spec:
                       - result
                       - runtimeClass
                     startedFrom:
-                      description: 'Internal: For the first node of a service, a digest of the spec and the files that it
-                        started from. If the node fails, the operator starts another one only after they change.'
+                      description: Internal.
                       type: string
                     ended:
                       description: Proof that the node has terminated.
@@ -3699,7 +4160,6 @@ spec:
                           description: Exit code of the `ccf` container. If `neverRan` is StageFailed, the exit code of the
                             init container.
                           type: integer
-                          format: int64
                         reason:
                           description: Termination reason that the kubelet reported, or the value of `neverRan`.
                           type: string
@@ -3731,8 +4191,7 @@ spec:
                           description: Whether the container was killed because it exceeded its memory limit.
                           type: boolean
                         unseen:
-                          description: 'Internal: Whether the node may have run even though the operator never saw it start,
-                            because the operator was not watching.'
+                          description: Internal.
                           type: boolean
                       required:
                       - at
@@ -3743,8 +4202,7 @@ spec:
                         or until you abort the attempt.
                       type: string
                     released:
-                      description: 'Internal: Whether the node''s termination is recorded and the finalizer of its pod has
-                        been removed.'
+                      description: Internal.
                       type: boolean
                     note:
                       description: Additional information about the node for administrators.
@@ -3775,15 +4233,13 @@ spec:
                 - name
                 x-kubernetes-list-type: map
                 items:
-                  description: The record of one PVC. Each node that uses it writes to a new directory, which is called a
-                    generation.
                   type: object
                   properties:
                     name:
                       description: Name of the PVC.
                       type: string
                     uid:
-                      description: 'Internal: UID of the PVC. Set after the operator has seen the PVC.'
+                      description: Internal.
                       type: string
                     lineage:
                       description: Generations that together hold the ledger of the last open service on this volume. A generation
@@ -3791,56 +4247,40 @@ spec:
                       type: array
                       items:
                         type: integer
-                        format: int64
-                      x-kubernetes-list-type: atomic
                     service:
                       description: Key fingerprint of the open service that the lineage last belonged to.
                       type: string
                     nextGeneration:
                       description: Generation that the next node on this volume will write.
                       type: integer
-                      format: int64
                     doubtful:
-                      description: 'Internal: Generations that failed attempts wrote, and whose service the members may have
-                        opened without being asked.'
+                      description: Internal.
                       type: array
                       items:
                         type: integer
-                        format: int64
-                      x-kubernetes-list-type: atomic
                     removed:
                       description: Generations whose files were deleted according to `spec.storage.retention`. At most the
                         newest 64 are listed.
                       type: array
                       items:
                         type: integer
-                        format: int64
-                      x-kubernetes-list-type: atomic
                     claimed:
-                      description: 'Internal: Generations that `stage` found to belong to nodes which are not recorded in
-                        this status.'
+                      description: Internal.
                       type: array
                       items:
-                        description: 'Internal: A generation on a volume that belongs to a node which is not recorded in the
-                          status.'
                         type: object
                         properties:
                           generation:
-                            description: 'Internal: Number of the generation.'
+                            description: Internal.
                             type: integer
-                            format: int64
                           node:
-                            description: 'Internal: Name of the node that claimed the generation, according to the generation''s
-                              manifest.'
+                            description: Internal.
                             type: string
                           recoveries:
-                            description: 'Internal: Upper bound on the recovery count of the service whose ledger the generation
-                              may hold. Absent if unknown.'
+                            description: Internal.
                             type: integer
-                            format: int64
                         required:
                         - generation
-                      x-kubernetes-list-type: atomic
                     storageClass:
                       description: StorageClass in the spec when the volume was created or discovered. Empty if the spec named
                         none.
@@ -3853,13 +4293,11 @@ spec:
                       description: The layout version that a node found on the volume, if the operator did not support it.
                         The operator does not change or reuse such a volume.
                       type: integer
-                      format: int64
                     unstarted:
-                      description: 'Internal: Number of consecutive nodes that never started on this volume.'
+                      description: Internal.
                       type: integer
-                      format: int64
                     storage:
-                      description: 'Internal: Digest of the storage settings from which the PVC is created.'
+                      description: Internal.
                       type: string
                     machine:
                       description: Kubernetes node on which the volume was last used.
@@ -3873,9 +4311,8 @@ spec:
                           type: string
                           format: date-time
                         generation:
-                          description: 'Internal: Generation whose node was writing the ledger during the scrub.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         withoutNode:
                           description: True if no node was running on the volume. The scrub then used the last generation
                             in the volume's lineage.
@@ -3886,7 +4323,7 @@ spec:
                           type: string
                           format: date-time
                         committed:
-                          description: 'Internal: Committed TxID at the time of the scrub.'
+                          description: Internal.
                           type: string
                         upTo:
                           description: TxID up to which the ledger was verified as intact.
@@ -3911,58 +4348,45 @@ spec:
                         snapshots:
                           description: Number of snapshots that the scrub found.
                           type: integer
-                          format: int64
                         newestSnapshot:
                           description: Sequence number of the newest snapshot that was verified against the ledger.
                           type: integer
-                          format: int64
                         snapshotBytes:
                           description: Size in bytes of the newest snapshot, whether or not it was verified.
                           type: integer
-                          format: int64
                         provenSnapshots:
                           description: Sequence numbers of the newest snapshots that were verified against the ledger, at
                             most eight.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         unprovenSnapshots:
                           description: Sequence numbers of the newest snapshots that could not be verified against the committed
                             ledger, at most eight. They are corrupted, from a diverged ledger, or too recent.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         generationsWithSnapshots:
                           description: Earlier generations outside the current ledger that still contain snapshots. At most
                             the oldest 64 are listed.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         clockSkewSeconds:
                           description: Clock skew of the Kubernetes node in seconds, positive if its clock was ahead. Absent
                             if the skew was less than five minutes.
                           type: integer
-                          format: int64
                         ledgerBytes:
                           description: Total size of the committed ledger files, in bytes.
                           type: integer
-                          format: int64
                         freeBytes:
                           description: Free space on the volume, in bytes.
                           type: integer
-                          format: int64
                         sizeBytes:
                           description: Size of the volume, in bytes.
                           type: integer
-                          format: int64
                         capacity:
-                          description: 'Internal: Capacity of the PVC at the time of the scrub, as a Kubernetes quantity.'
+                          description: Internal.
                           type: string
                       required:
                       - at
@@ -3976,19 +4400,16 @@ spec:
                           type: string
                           format: date-time
                         generation:
-                          description: 'Internal: Generation of the node whose init container measured the disk space.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         ledgerBytes:
                           description: Size in bytes of the ledger that the node started with.
                           type: integer
-                          format: int64
                         freeBytes:
                           description: Free space on the volume, in bytes. Absent if the file system does not report it.
                           type: integer
-                          format: int64
                         capacity:
-                          description: 'Internal: Capacity of the PVC at the time of the measurement, as a Kubernetes quantity.'
+                          description: Internal.
                           type: string
                       required:
                       - at
@@ -4001,11 +4422,10 @@ spec:
                       description: Name of the PersistentVolume that the PVC is or was bound to.
                       type: string
                     persistentVolumeUid:
-                      description: 'Internal: UID of that PersistentVolume.'
+                      description: Internal.
                       type: string
                     retainedSince:
-                      description: 'Internal: For a PVC that is being deleted, the time since which its PersistentVolume is
-                        known to be retained.'
+                      description: Internal.
                       type: string
                       format: date-time
                   required:
@@ -4030,8 +4450,6 @@ spec:
                 - image
                 x-kubernetes-list-type: map
                 items:
-                  description: An image and its CCF version. If both `version` and `problem` are absent, the probe is still
-                    running.
                   type: object
                   properties:
                     image:
@@ -4048,20 +4466,16 @@ spec:
                       type: string
                       format: date-time
                     otherDigests:
-                      description: 'Internal: Other digests that node pods reported for this image. The operator probed the
-                        image again for each of them.'
+                      description: Internal.
                       type: array
                       items:
                         type: string
-                      x-kubernetes-list-type: atomic
                     askedAgainAt:
-                      description: 'Internal: Time when the operator began to probe the image again because its tag may have
-                        moved. `version` remains in effect until the probe finishes.'
+                      description: Internal.
                       type: string
                       format: date-time
                     previousVersion:
-                      description: 'Internal: CCF version before the tag moved. It is kept until all nodes with this image
-                        report the new version.'
+                      description: Internal.
                       type: string
                     problem:
                       description: 'Why the version is unknown. NotStarted: the probe pod does not start. NotRead: the operator
@@ -4087,7 +4501,6 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   command:
                     description: Command that deletes these PVCs. The operator never deletes them.
                     type: string
@@ -4109,7 +4522,6 @@ spec:
                   attempt:
                     description: Number of the attempt that this decision starts.
                     type: integer
-                    format: int64
                   decision:
                     description: Name of the CCFRecoveryDecision.
                     type: string
@@ -4138,12 +4550,11 @@ spec:
                     description: Key fingerprint of the service that is being recovered.
                     type: string
                   baseCertificate:
-                    description: 'Internal: Certificate (PEM) of the service that is being recovered.'
+                    description: Internal.
                     type: string
                   baseRecoveryCount:
-                    description: 'Internal: Recovery count of the service that is being recovered.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   baseHighWaterMark:
                     description: Highest committed TxID that the operator saw on the service that is being recovered.
                     type: string
@@ -4151,27 +4562,21 @@ spec:
                     description: Number of the attempt that created the service that is being recovered. Set if the members
                       may have opened that service without the operator seeing it. The service is then listed in `status.priorNetworks`.
                     type: integer
-                    format: int64
                   configuration:
                     description: CCF node IDs in the last committed consensus configuration of the service that is being recovered.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   configurationSeqno:
-                    description: 'Internal: Sequence number at which that configuration was set.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   pending:
-                    description: 'Internal: Consensus configurations that may have replaced `configuration` by the time the
-                      loss of quorum was proven.'
+                    description: Internal.
                     type: array
                     items:
                       type: array
                       items:
                         type: string
-                      x-kubernetes-list-type: atomic
-                    x-kubernetes-list-type: atomic
                   nodeVolumes:
                     description: PVC name for each CCF node ID in the configuration, as known when the attempt began.
                     type: object
@@ -4181,35 +4586,27 @@ spec:
                     description: The recovery candidates, one for each surviving volume.
                     type: array
                     items:
-                      description: A CCF node that runs in `Recover` mode on a surviving volume, to find out how much of the
-                        ledger is there.
                       type: object
                       properties:
                         volume:
                           description: Name of the PVC that the candidate recovers from.
                           type: string
                         claimUid:
-                          description: 'Internal: UID of the PVC when the attempt began.'
+                          description: Internal.
                           type: string
                         lineage:
-                          description: 'Internal: Generations of the volume that hold the ledger to recover.'
+                          description: Internal.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         doubtful:
-                          description: 'Internal: Generations that failed attempts wrote. They are inspected because they
-                            may hold a service that was opened.'
+                          description: Internal.
                           type: array
                           items:
                             type: integer
-                            format: int64
-                          x-kubernetes-list-type: atomic
                         generation:
-                          description: 'Internal: Generation that the candidate writes. Set after its volume is fenced.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         node:
                           description: Name of the node that runs as this candidate. Set after its volume is fenced.
                           type: string
@@ -4225,10 +4622,8 @@ spec:
                           description: Last signed sequence number that the candidate reported while it replayed the ledger.
                             CCF 7.0.12 and later do not report it.
                           type: integer
-                          format: int64
                         progressAt:
-                          description: 'Internal: Time when `progress` last increased. For a node that reports no progress,
-                            the time when it last responded during the replay.'
+                          description: Internal.
                           type: string
                           format: date-time
                         stage:
@@ -4255,11 +4650,9 @@ spec:
                             done:
                               description: Number of bytes read so far.
                               type: integer
-                              format: int64
                             total:
                               description: Total number of bytes to read, as far as known.
                               type: integer
-                              format: int64
                             at:
                               description: Time when the operator last saw progress.
                               type: string
@@ -4291,28 +4684,25 @@ spec:
                             the candidate.
                           type: string
                         createTxID:
-                          description: 'Internal: TxID at which the candidate created its new service.'
+                          description: Internal.
                           type: string
                         serviceCertificate:
-                          description: 'Internal: Certificate (PEM) of the candidate''s new service.'
+                          description: Internal.
                           type: string
                         serviceKey:
-                          description: 'Internal: SHA-256 digest of the public key of the candidate''s new service.'
+                          description: Internal.
                           type: string
                         silentSince:
-                          description: 'Internal: Time when the candidate stopped responding after it had recovered its ledger.'
+                          description: Internal.
                           type: string
                           format: date-time
                         tries:
-                          description: 'Internal: Number of this candidate''s nodes that terminated for a reason unrelated
-                            to the ledger.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         aborts:
                           description: Number of times that CCF has aborted since the volume was last found full. A ledger
                             that passes verification counts as Damaged only after three aborts.
                           type: integer
-                          format: int64
                         outOfMemory:
                           description: Whether the candidate's last failed node exceeded its memory limit.
                           type: boolean
@@ -4320,18 +4710,15 @@ spec:
                           description: Additional free space, in bytes, that a node needs to start on the volume. Set if the
                             volume was too full for the last node.
                           type: integer
-                          format: int64
                         retryAt:
-                          description: 'Internal: Earliest time at which the candidate''s next node can start after a failure.'
+                          description: Internal.
                           type: string
                           format: date-time
                         unstarted:
-                          description: 'Internal: Number of consecutive nodes of this candidate that never started.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         specDigest:
-                          description: 'Internal: Digest of the spec fields from which the objects of the candidate''s last
-                            node were created.'
+                          description: Internal.
                           type: string
                         survey:
                           description: What the init container found on the volume before CCF started.
@@ -4351,46 +4738,36 @@ spec:
                               type: array
                               items:
                                 type: string
-                              x-kubernetes-list-type: atomic
                             configurations:
-                              description: 'Internal: The last consensus configurations in the public ledger, oldest first.'
+                              description: Internal.
                               type: array
                               items:
                                 type: array
                                 items:
                                   type: string
-                                x-kubernetes-list-type: atomic
-                              x-kubernetes-list-type: atomic
                             configurationSeqnos:
-                              description: 'Internal: Sequence number at which each of these configurations was set.'
+                              description: Internal.
                               type: array
                               items:
                                 type: integer
-                                format: int64
-                              x-kubernetes-list-type: atomic
                             opened:
                               description: Whether the ledger shows that its service was opened. If so, clients may have used
                                 the service.
                               type: boolean
                             openedLater:
-                              description: 'Internal: Key fingerprints of later services that were opened, according to other
-                                generations on the volume.'
+                              description: Internal.
                               type: array
                               items:
                                 type: string
-                              x-kubernetes-list-type: atomic
                             doubts:
-                              description: 'Internal: Other generations on the volume that may hold a later service that was
-                                opened. Each item is a sentence about one generation.'
+                              description: Internal.
                               type: array
                               items:
                                 type: string
-                              x-kubernetes-list-type: atomic
                             uncomparedBytes:
                               description: Size in bytes of previously verified files that the init container did not check
                                 for changes. A separate pod checks them while the candidate runs.
                               type: integer
-                              format: int64
                         compared:
                           description: Progress of the pod that checks previously verified files for changes. Set while that
                             pod runs.
@@ -4399,11 +4776,9 @@ spec:
                             done:
                               description: Number of bytes read so far.
                               type: integer
-                              format: int64
                             total:
                               description: Total number of bytes to read, as far as known.
                               type: integer
-                              format: int64
                             at:
                               description: Time when the operator last saw progress.
                               type: string
@@ -4413,7 +4788,7 @@ spec:
                           - done
                           - total
                         comparedAt:
-                          description: 'Internal: Time when the check found that all previously verified files were unchanged.'
+                          description: Internal.
                           type: string
                           format: date-time
                         comparesFirst:
@@ -4424,12 +4799,10 @@ spec:
                           description: Sequence number of the snapshot that the candidate starts from. If absent, it replays
                             the ledger from the first entry.
                           type: integer
-                          format: int64
                         failedSnapshot:
                           description: Sequence number of a snapshot from which this candidate, or the winner of an immediately
                             preceding attempt, failed. If set, the candidate starts without a snapshot.
                           type: integer
-                          format: int64
                         volumeSnapshot:
                           description: The VolumeSnapshot of the candidate's volume. Set if `spec.recovery.snapshotBefore`
                             requests one.
@@ -4462,11 +4835,9 @@ spec:
                       required:
                       - lineage
                       - volume
-                    x-kubernetes-list-type: atomic
                   number:
                     description: Number of the attempt.
                     type: integer
-                    format: int64
                   phase:
                     description: Current phase of the attempt.
                     type: string
@@ -4491,7 +4862,6 @@ spec:
                     description: Observations that prove the loss of quorum.
                     type: array
                     items:
-                      description: What the operator observed about one node in the consensus configuration.
                       type: object
                       properties:
                         node:
@@ -4502,7 +4872,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: *id005
+                          enum: *id006
                         primary:
                           description: CCF node ID of the primary, according to this node.
                           type: string
@@ -4522,38 +4892,31 @@ spec:
                       required:
                       - at
                       - node
-                    x-kubernetes-list-type: atomic
                   possibleLoss:
                     description: Data loss that the operator cannot rule out. Each item is one sentence.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   approvedLoss:
                     description: Possible data loss in the chosen ledger that an administrator has approved.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   forks:
                     description: Ledgers that have diverged from the best ledger. Each item is one sentence.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   tried:
-                    description: 'Internal: Volumes that the immediately preceding failed attempts chose. If several ledgers
-                      end at the same TxID, the operator prefers a volume that is not listed here.'
+                    description: Internal.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   excluded:
                     description: Volumes that an administrator has excluded from this attempt.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   pinned:
                     description: Volume that an administrator has chosen to recover from.
                     type: string
@@ -4572,7 +4935,7 @@ spec:
                         description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
                           gave the approval.
                         type: string
-                        enum: &id006
+                        enum: &id007
                         - AllVolumesVerified
                         - OutOfService
                         - Other
@@ -4597,7 +4960,6 @@ spec:
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                     required:
                     - at
                     - decision
@@ -4614,7 +4976,6 @@ spec:
                       attempt:
                         description: Number of the attempt that this decision starts.
                         type: integer
-                        format: int64
                       decision:
                         description: Name of the CCFRecoveryDecision.
                         type: string
@@ -4654,7 +5015,6 @@ spec:
                       recoveryCount:
                         description: Number of recoveries that CCF reports for the new service.
                         type: integer
-                        format: int64
                       serviceCertificate:
                         description: Certificate (PEM) of the new service.
                         type: string
@@ -4678,35 +5038,29 @@ spec:
                     - txID
                     - volume
                   network:
-                    description: 'Internal: Consensus configuration of the recovering network. Set after other nodes have
-                      joined the winner.'
+                    description: Internal.
                     type: object
                     properties:
                       seqno:
-                        description: 'Internal: Sequence number at which the configuration was set.'
+                        description: Internal.
                         type: integer
-                        format: int64
                       nodes:
-                        description: 'Internal: CCF node IDs in the configuration.'
+                        description: Internal.
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       pending:
-                        description: 'Internal: Later configurations that were not yet committed when the operator last saw
-                          them.'
+                        description: Internal.
                         type: array
                         items:
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
-                        x-kubernetes-list-type: atomic
                       service:
-                        description: 'Internal: Key fingerprint of the service that the configuration belongs to.'
+                        description: Internal.
                         type: string
                       seenAt:
-                        description: 'Internal: Time when the operator first saw this configuration.'
+                        description: Internal.
                         type: string
                         format: date-time
                     required:
@@ -4715,15 +5069,15 @@ spec:
                     - seqno
                     - service
                   leaderlessSince:
-                    description: 'Internal: Time since which the recovering network has had no visible primary.'
+                    description: Internal.
                     type: string
                     format: date-time
                   stuckSince:
-                    description: 'Internal: Time since which the recovering network has been in a state that CCF cannot leave.'
+                    description: Internal.
                     type: string
                     format: date-time
                   stuckAt:
-                    description: 'Internal: TxID that the primary had committed at `stuckSince`.'
+                    description: Internal.
                     type: string
                   timeline:
                     description: Time at which each step of the attempt was completed.
@@ -4768,7 +5122,6 @@ spec:
                   unsettled:
                     description: 'Deprecated: use `baseAttempt`. It has the same value.'
                     type: integer
-                    format: int64
                   membersOf:
                     description: 'Deprecated: use `nodeVolumes`. It has the same value.'
                     type: object
@@ -4780,7 +5133,6 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 required:
                 - baseCertificate
                 - baseRecoveryCount
@@ -4793,8 +5145,6 @@ spec:
                   There is at most one for each value of `opening`.
                 type: array
                 items:
-                  description: A recovered network that was lost before the operator knew whether the members had opened it.
-                    If the members opened it, the next attempt must recover this network. Otherwise, its ledger is ignored.
                   type: object
                   properties:
                     opening:
@@ -4808,7 +5158,6 @@ spec:
                     attempt:
                       description: Number of the attempt that created this network.
                       type: integer
-                      format: int64
                     publicKey:
                       description: SHA-256 digest of the public key of this network's service.
                       type: string
@@ -4818,36 +5167,30 @@ spec:
                     recoveryCount:
                       description: Number of recoveries that CCF reported for this network.
                       type: integer
-                      format: int64
                     configuration:
-                      description: 'Internal: Last known consensus configuration of this network.'
+                      description: Internal.
                       type: object
                       properties:
                         seqno:
-                          description: 'Internal: Sequence number at which the configuration was set.'
+                          description: Internal.
                           type: integer
-                          format: int64
                         nodes:
-                          description: 'Internal: CCF node IDs in the configuration.'
+                          description: Internal.
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                         pending:
-                          description: 'Internal: Later configurations that were not yet committed when the operator last
-                            saw them.'
+                          description: Internal.
                           type: array
                           items:
                             type: array
                             items:
                               type: string
-                            x-kubernetes-list-type: atomic
-                          x-kubernetes-list-type: atomic
                         service:
-                          description: 'Internal: Key fingerprint of the service that the configuration belongs to.'
+                          description: Internal.
                           type: string
                         seenAt:
-                          description: 'Internal: Time when the operator first saw this configuration.'
+                          description: Internal.
                           type: string
                           format: date-time
                       required:
@@ -4856,22 +5199,19 @@ spec:
                       - seqno
                       - service
                     lineages:
-                      description: 'Internal: Generations that hold this network''s ledger, by PVC name.'
+                      description: Internal.
                       type: object
                       additionalProperties:
                         type: array
                         items:
                           type: integer
-                          format: int64
-                        x-kubernetes-list-type: atomic
                     nodeVolumes:
                       description: PVC name for each CCF node ID of this network.
                       type: object
                       additionalProperties:
                         type: string
                     baseHighWaterMark:
-                      description: 'Internal: Highest known TxID of the previous service when this network''s winner was chosen.
-                        If the operator sees a later committed TxID, the previous service had resumed.'
+                      description: Internal.
                       type: string
                     membersOf:
                       description: 'Deprecated: use `nodeVolumes`. The operator does not write it.'
@@ -4885,7 +5225,6 @@ spec:
                   - opening
                   - publicKey
                   - recoveryCount
-                x-kubernetes-list-type: atomic
               joinFailures:
                 description: Failures of joining nodes since the last successful join. The delay before a retry increases
                   with each failure.
@@ -4894,7 +5233,6 @@ spec:
                   count:
                     description: Number of consecutive join failures.
                     type: integer
-                    format: int64
                   lastAt:
                     description: Time when the operator saw the last failure.
                     type: string
@@ -4938,13 +5276,11 @@ spec:
                   missingBytes:
                     description: Additional free space that the node needed, in bytes, if known.
                     type: integer
-                    format: int64
                   noSnapshot:
                     description: Whether the node failed because it required a snapshot and could not get one.
                     type: boolean
                   specDigest:
-                    description: 'Internal: Digest of the spec fields from which the failed node was created. If they change,
-                      the operator retries immediately.'
+                    description: Internal.
                     type: string
                   madeOf:
                     description: 'Deprecated: use `specDigest`. The operator does not write it.'
@@ -4968,13 +5304,11 @@ spec:
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       hostData:
                         description: Digest of the security policy, if there is one.
                         type: string
                       digest:
-                        description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
-                          if a previous operator release planned the nodes.'
+                        description: Internal.
                         type: string
                     required:
                     - image
@@ -4990,13 +5324,11 @@ spec:
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       hostData:
                         description: Digest of the security policy, if there is one.
                         type: string
                       digest:
-                        description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
-                          if a previous operator release planned the nodes.'
+                        description: Internal.
                         type: string
                     required:
                     - image
@@ -5006,15 +5338,12 @@ spec:
                   generation:
                     description: Value of `metadata.generation` when the rollout began.
                     type: integer
-                    format: int64
                   total:
                     description: Desired number of nodes.
                     type: integer
-                    format: int64
                   done:
                     description: Number of nodes that are already replaced or need no replacement.
                     type: integer
-                    format: int64
                   phase:
                     description: 'Current phase of the rollout. ReplacingNode: governance must trust the new node and remove
                       an old one. Waiting: a missing node or a recovery takes priority. Paused: the spec pauses the rollout.
@@ -5044,13 +5373,11 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   unhealthyNodes:
                     description: Nodes that the rollout replaces because they are unhealthy.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   startedAt:
                     description: Time when the rollout began or was resumed.
                     type: string
@@ -5061,14 +5388,12 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   waiting:
                     description: CCF node IDs of new nodes that the members should not trust yet, because other nodes come
                       first.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   failure:
                     description: Why the rollout stopped automatically.
                     type: object
@@ -5080,15 +5405,13 @@ spec:
                         description: Human-readable description of the failure.
                         type: string
                       revision:
-                        description: 'Internal: Digest of the revision that failed. The failure does not apply to other revisions.'
+                        description: Internal.
                         type: string
                       resumedAt:
-                        description: 'Internal: Value of `spec.rollout.resumedAt` at the time of the failure. The rollout
-                          resumes when that field changes.'
+                        description: Internal.
                         type: string
                       storageClass:
-                        description: 'Internal: Value of `spec.storage.storageClassName` at the time of the failure, if it
-                          was the only change. The rollout resumes when that field changes.'
+                        description: Internal.
                         type: string
                     required:
                     - message
@@ -5141,7 +5464,6 @@ spec:
                       count:
                         description: Number of abandoned moves.
                         type: integer
-                        format: int64
                       at:
                         description: Time when the last move was abandoned.
                         type: string
@@ -5150,8 +5472,7 @@ spec:
                         description: Why the last move was abandoned.
                         type: string
                       circumstances:
-                        description: 'Internal: Digest of the Kubernetes nodes and pod settings at that time. A retry requires
-                          a change.'
+                        description: Internal.
                         type: string
                     required:
                     - at
@@ -5159,7 +5480,7 @@ spec:
                     - count
                     - message
                   acceptedRequest:
-                    description: 'Internal: Last value of `spec.rollout.rebalanceRequestedAt` that the operator has seen.'
+                    description: Internal.
                     type: string
                   requestPending:
                     description: Whether a requested rebalance has not finished yet.
@@ -5180,16 +5501,14 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   hostData:
                     description: Digest of the security policy, if there is one.
                     type: string
                   digest:
-                    description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent if
-                      a previous operator release planned the nodes.'
+                    description: Internal.
                     type: string
                   settings:
-                    description: 'Internal: The spec fields whose change causes nodes to be replaced, as JSON.'
+                    description: Internal.
                     type: string
                 required:
                 - image
@@ -5207,13 +5526,11 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   hostData:
                     description: Digest of the security policy, if there is one.
                     type: string
                   settings:
-                    description: 'Internal: Settings from `currentRevision`. They are used after a rollout fails, or if the
-                      fallback image does not support the spec''s settings. If absent, the spec''s settings are used.'
+                    description: Internal.
                     type: string
                   insteadOf:
                     description: The image and the command in the spec.
@@ -5227,13 +5544,11 @@ spec:
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       hostData:
                         description: Digest of the security policy, if there is one.
                         type: string
                       digest:
-                        description: 'Internal: Digest of the spec fields whose change causes nodes to be replaced. Absent
-                          if a previous operator release planned the nodes.'
+                        description: Internal.
                         type: string
                     required:
                     - image
@@ -5274,7 +5589,6 @@ spec:
                   attempt:
                     description: Number of the aborted attempt.
                     type: integer
-                    format: int64
                   decision:
                     description: Name of the CCFRecoveryDecision that aborted the attempt.
                     type: string
@@ -5303,7 +5617,6 @@ spec:
                     description: Observations that are newer than the status.
                     type: array
                     items:
-                      description: An observation that is newer than the status.
                       type: object
                       properties:
                         where:
@@ -5315,21 +5628,17 @@ spec:
                       required:
                       - what
                       - where
-                    x-kubernetes-list-type: atomic
                   nextNode:
-                    description: 'Internal: Number of the next node according to the outdated status.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   nextVolume:
-                    description: 'Internal: Number of the next volume according to the outdated status.'
+                    description: Internal.
                     type: integer
-                    format: int64
                   nextGenerations:
-                    description: 'Internal: Next generation of each volume according to the outdated status.'
+                    description: Internal.
                     type: object
                     additionalProperties:
                       type: integer
-                      format: int64
                 required:
                 - nextNode
                 - nextVolume
@@ -5347,7 +5656,6 @@ spec:
                     description: The orphaned volumes.
                     type: array
                     items:
-                      description: A volume that a previous network with the same name left behind.
                       type: object
                       properties:
                         name:
@@ -5362,7 +5670,6 @@ spec:
                         recoveryCount:
                           description: Number of recoveries that CCF recorded for that service.
                           type: integer
-                          format: int64
                         backup:
                           description: The backup that the volume holds, if the volume was restored.
                           type: object
@@ -5395,11 +5702,9 @@ spec:
                             done:
                               description: Number of bytes read so far.
                               type: integer
-                              format: int64
                             total:
                               description: Total number of bytes to read, as far as known.
                               type: integer
-                              format: int64
                             at:
                               description: Time when the operator last saw progress.
                               type: string
@@ -5414,14 +5719,12 @@ spec:
                       required:
                       - name
                       - uid
-                    x-kubernetes-list-type: atomic
                   toChooseFrom:
                     description: If the volumes belong to several services, one volume of each service. An Adopt decision
                       must then name one of them. Otherwise, this list is empty.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 required:
                 - volumes
               ignored:
@@ -5430,7 +5733,6 @@ spec:
                 type: array
                 items:
                   type: string
-                x-kubernetes-list-type: atomic
               adopted:
                 description: The previous network that an administrator adopted and that is being recovered.
                 type: object
@@ -5443,11 +5745,10 @@ spec:
                     type: string
                     format: date-time
                   networkUids:
-                    description: 'Internal: UIDs of the CCFNetwork objects that the adopted network had.'
+                    description: Internal.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   nodeVolumes:
                     description: PVC name for each CCF node ID of the adopted network.
                     type: object
@@ -5457,8 +5758,6 @@ spec:
                     description: The backup on each adopted volume that was restored, by PVC name.
                     type: object
                     additionalProperties:
-                      description: A backup that was restored to a volume. A field is absent if a previous operator release
-                        did not record it.
                       type: object
                       properties:
                         name:
@@ -5475,7 +5774,7 @@ spec:
                           description: Why this may be the wrong backup. Set only if spec.restore names no backup.
                           type: string
                   restoreDigest:
-                    description: 'Internal: Digest of spec.restore at the time of the adoption.'
+                    description: Internal.
                     type: string
                   possibleLoss:
                     description: Services that were opened after the adopted one and whose ledgers are not on any volume.
@@ -5483,18 +5782,15 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   disksKept:
-                    description: 'Internal: CCF node IDs of the nodes whose writes are all known to have reached their volumes.'
+                    description: Internal.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                   writeRisks:
-                    description: 'Internal: Why a node''s writes may never have left its pod, by CCF node ID.'
+                    description: Internal.
                     type: object
                     additionalProperties:
-                      description: 'Internal: Why a node''s writes may never have left its pod.'
                       type: string
                       enum:
                       - OwnVM
@@ -5510,7 +5806,6 @@ spec:
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 required:
                 - at
                 - decision
@@ -5536,11 +5831,9 @@ spec:
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       ballots:
                         description: Number of members that have voted.
                         type: integer
-                        format: int64
                     required:
                     - ballots
                     - id
@@ -5550,23 +5843,20 @@ spec:
                     type: object
                     properties:
                       token:
-                        description: 'Internal: Identifier of this exact message to this exact service.'
+                        description: Internal.
                         type: string
                       what:
                         description: What the message does. Each item is one sentence.
                         type: array
                         items:
                           type: string
-                        x-kubernetes-list-type: atomic
                       at:
                         description: Time when the message was last signed.
                         type: string
                         format: date-time
                       tries:
-                        description: 'Internal: Number of times that the message was signed. The delay before a retry increases
-                          each time.'
+                        description: Internal.
                         type: integer
-                        format: int64
                       refusal:
                         description: Error with which CCF rejected the message.
                         type: string
@@ -5575,30 +5865,29 @@ spec:
                     - token
                     - what
                   snapshot:
-                    description: 'Internal: The last snapshot that the operator proposed.'
+                    description: Internal.
                     type: object
                     properties:
                       at:
-                        description: 'Internal: Time of the request.'
+                        description: Internal.
                         type: string
                         format: date-time
                       committed:
-                        description: 'Internal: Committed TxID at the time of the request.'
+                        description: Internal.
                         type: string
                     required:
                     - at
                     - committed
               requestedSnapshot:
-                description: 'Internal: The last snapshot that the operator requested from the primary because of elapsed
-                  time, ledger growth or a rollout.'
+                description: Internal.
                 type: object
                 properties:
                   at:
-                    description: 'Internal: Time of the request.'
+                    description: Internal.
                     type: string
                     format: date-time
                   committed:
-                    description: 'Internal: Committed TxID at the time of the request.'
+                    description: Internal.
                     type: string
                 required:
                 - at
@@ -5607,7 +5896,6 @@ spec:
                 description: The most recent CCFRecoveryDecisions, newest first.
                 type: array
                 items:
-                  description: A CCFRecoveryDecision and its outcome.
                   type: object
                   properties:
                     name:
@@ -5647,18 +5935,15 @@ spec:
                   - name
                   - state
                   - uid
-                x-kubernetes-list-type: atomic
               history:
                 description: The most recent recovery attempts, newest first.
                 type: array
                 items:
-                  description: A summary of a finished attempt.
                   type: object
                   properties:
                     number:
                       description: Number of the attempt.
                       type: integer
-                      format: int64
                     result:
                       description: 'Outcome of the attempt. Succeeded: the service was recovered. Abandoned: the attempt was
                         cancelled. Superseded: the attempt could not succeed, and another one followed.'
@@ -5680,7 +5965,6 @@ spec:
                       description: Sequence number of the snapshot that the winner started from. Set if the winner then exited
                         with an error, or if the joining nodes could not get a snapshot.
                       type: integer
-                      format: int64
                     candidates:
                       description: Result and TxID of each candidate, by PVC name.
                       type: object
@@ -5700,7 +5984,7 @@ spec:
                           description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
                             gave the approval.
                           type: string
-                          enum: *id006
+                          enum: *id007
                         token:
                           description: Token that the approval was given for.
                           type: string
@@ -5722,7 +6006,6 @@ spec:
                           type: array
                           items:
                             type: string
-                          x-kubernetes-list-type: atomic
                       required:
                       - at
                       - decision
@@ -5739,7 +6022,6 @@ spec:
                         attempt:
                           description: Number of the attempt that this decision starts.
                           type: integer
-                          format: int64
                         decision:
                           description: Name of the CCFRecoveryDecision.
                           type: string
@@ -5808,33 +6090,29 @@ spec:
                   - endedAt
                   - number
                   - result
-                x-kubernetes-list-type: atomic
               pendingEvents:
-                description: 'Internal: Events that may not have been published yet, oldest first.'
+                description: Internal.
                 type: array
                 items:
-                  description: 'Internal: An event that may not have been published yet. The record is removed once the event
-                    is known to be published.'
                   type: object
                   properties:
                     reason:
-                      description: 'Internal: Reason of the event.'
+                      description: Internal.
                       type: string
                     message:
-                      description: 'Internal: Message of the event.'
+                      description: Internal.
                       type: string
                     warning:
-                      description: 'Internal: Whether the event has the type Warning.'
+                      description: Internal.
                       type: boolean
                     at:
-                      description: 'Internal: Time of the change that the event reports. It is unique for each event.'
+                      description: Internal.
                       type: string
                       format: date-time
                   required:
                   - at
                   - message
                   - reason
-                x-kubernetes-list-type: atomic
               found:
                 description: 'Deprecated: use `orphanedVolumes`. It has the same value.'
                 type: object
@@ -5847,7 +6125,6 @@ spec:
                     description: The orphaned volumes.
                     type: array
                     items:
-                      description: A volume that a previous network with the same name left behind.
                       type: object
                       properties:
                         name:
@@ -5862,7 +6139,6 @@ spec:
                         recoveryCount:
                           description: Number of recoveries that CCF recorded for that service.
                           type: integer
-                          format: int64
                         backup:
                           description: The backup that the volume holds, if the volume was restored.
                           type: object
@@ -5895,11 +6171,9 @@ spec:
                             done:
                               description: Number of bytes read so far.
                               type: integer
-                              format: int64
                             total:
                               description: Total number of bytes to read, as far as known.
                               type: integer
-                              format: int64
                             at:
                               description: Time when the operator last saw progress.
                               type: string
@@ -5914,14 +6188,12 @@ spec:
                       required:
                       - name
                       - uid
-                    x-kubernetes-list-type: atomic
                   toChooseFrom:
                     description: If the volumes belong to several services, one volume of each service. An Adopt decision
                       must then name one of them. Otherwise, this list is empty.
                     type: array
                     items:
                       type: string
-                    x-kubernetes-list-type: atomic
                 required:
                 - volumes
               disowned:
@@ -5929,7 +6201,6 @@ spec:
                 type: array
                 items:
                   type: string
-                x-kubernetes-list-type: atomic
               unsettled:
                 description: 'Deprecated: use the item of `priorNetworks` with `opening: Possible`.'
                 x-kubernetes-preserve-unknown-fields: true

@@ -8,6 +8,7 @@ from typing import Annotated, Literal
 from pydantic import Field, StringConstraints
 
 from ccf_operator.api.base import ApiModel
+from ccf_operator.api.pod_additions import Port, PortName
 from ccf_operator.model.durations import Duration
 
 DATA_SIZE_PATTERN = r"^[1-9][0-9]*(B|KB|MB|GB)$"
@@ -105,6 +106,28 @@ class ClientInterface(ApiModel):
     )
     http_configuration: HttpConfiguration | None = Field(
         default=None, description="Size limits for HTTP requests. CCF disconnects a client that exceeds them."
+    )
+
+
+class Endorsement(ApiModel):
+    """The issuer of an interface's TLS certificate."""
+
+    authority: Literal["Service", "Node"] = Field(description="Service, or Node for a self-signed certificate.")
+
+
+class ExtraInterface(ClientInterface):
+    """An additional RPC interface."""
+
+    name: PortName = Field(description="Name of the interface and of its port.")
+    port: Port = Field(description="Port of the pods and of the Services.")
+    endorsement: Endorsement | None = Field(
+        default=None, description="Issuer of the TLS certificate. Defaults to the service."
+    )
+    accepted_endpoints: list[Annotated[str, StringConstraints(max_length=256)]] | None = Field(
+        default=None,
+        min_length=1,
+        max_length=16,
+        description="Regular expressions for the paths to serve, such as `/node/.*`. Defaults to all paths.",
     )
 
 

@@ -9,10 +9,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from ccf_operator.api import backup_location, ccf_settings, confidential, exposure, pod_settings, spec
+from ccf_operator.api import (
+    backup_location,
+    ccf_settings,
+    confidential,
+    exposure,
+    pod_additions,
+    pod_settings,
+    resources,
+    spec,
+)
 from ccf_operator.api.backup_schedule import CRON_PATTERN
 from ccf_operator.api.references import DATA_KEY_PATTERN, OBJECT_NAME_PATTERN
 from ccf_operator.inputs.security_policy import ANNOTATION
+from ccf_operator.model import names
 from ccf_operator.model.durations import DURATION_PATTERN
 
 
@@ -81,7 +91,7 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
 
 
 _IS_AMOUNT = Rule(
-    f"type(self) == string ? self.matches('{pod_settings.QUANTITY_PATTERN}') : self >= 0",
+    f"type(self) == string ? self.matches('{resources.QUANTITY_PATTERN}') : self >= 0",
     "Use a quantity such as 500m, 2 or 256Mi.",
 )
 
@@ -216,6 +226,91 @@ _NOT_WITH_CONFIDENTIAL = (
 """The settings that conflict with `confidential`: the name, a CEL expression that it is unused, and the reason."""
 
 
+_SESSION_LIMITS = Rule(
+    "(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > "
+    "(has(self.maxOpenSessionsSoft) ? self.maxOpenSessionsSoft : 1000)",
+    "maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start. Set both, for "
+    "example maxOpenSessionsSoft: 2000 and maxOpenSessionsHard: 2010.",
+)
+
+
+def _resource_rules(path: str) -> dict[str, tuple[Rule, ...]]:
+    kinds = ("cpu", "memory", "ephemeral-storage")
+    return {
+        path: tuple(_request_within_limit(name.replace("-", "__dash__"), name) for name in kinds),
+        **{f"{path}.{side}.{name}": (_IS_AMOUNT,) for side in ("requests", "limits") for name in kinds},
+    }
+
+
+def _reserved(*values: str | int) -> tuple[Rule]:
+    listed = ", ".join(map(str, values))
+    return (Rule(f"!(self in {list(values)})", f"Use another value. The operator reserves {listed}."),)
+
+
+def _either(first: str, second: str) -> tuple[Rule]:
+    return (Rule(f"has(self.{first}) != has(self.{second})", f"Set exactly one of {first} and {second}."),)
+
+
+def _all(items: str, item: str, condition: str) -> str:
+    """Return a CEL expression that each item of an optional list meets a condition."""
+    return f"(!has({items}) || {items}.all({item}, {condition}))"
+
+
+_IS_DECLARED = "has(self.volumes) && self.volumes.exists(v, v.name == m.name)"
+_ONLY_IN_ONE_SIDECAR = (
+    "self.exists_one(t, has(t.ports) && t.ports.exists(q, q.name == p.name || q.containerPort == p.containerPort))"
+)
+_NOT_OF_AN_INTERFACE = _all("self.extraInterfaces", "i", "i.name != p.name && i.port != p.containerPort")
+_UNIQUE_PORTS = "Give each port of the sidecars and of extraInterfaces its own name and number."
+_OWN_PORT_NAMES = _reserved("client", "operator", "node", "join", "progress")
+_OWN_PORTS = _reserved(
+    names.CLIENT_PORT, names.NODE_PORT, names.STAGE_PORT, names.HISTORY_PORT, names.OPERATOR_PORT, names.JOIN_PORT
+)
+
+_ADDITION_RULES: dict[str, tuple[Rule, ...]] = {
+    ".spec.env[]": _either("value", "valueFrom"),
+    ".spec.env[].valueFrom": _either("secretKeyRef", "fieldRef"),
+    ".spec.pods.sidecars": (Rule(f"self.all(s, {_all('s.ports', 'p', _ONLY_IN_ONE_SIDECAR)})", _UNIQUE_PORTS),),
+    ".spec.pods.sidecars[].name": _reserved("ccf", "stage", "sync", "sender", "scanner", "explorer"),
+    ".spec.pods.sidecars[].env[]": _either("value", "valueFrom"),
+    ".spec.pods.sidecars[].env[].valueFrom": _either("secretKeyRef", "fieldRef"),
+    ".spec.pods.sidecars[].ports[].name": _OWN_PORT_NAMES,
+    ".spec.pods.sidecars[].ports[].containerPort": _OWN_PORTS,
+    **_resource_rules(".spec.pods.sidecars[].resources"),
+    ".spec.pods.volumes[]": (
+        Rule(
+            "[has(self.configMap), has(self.secret), has(self.emptyDir)].exists_one(given, given)",
+            "Set exactly one of configMap, secret and emptyDir. Other volume types could reach a ledger.",
+        ),
+    ),
+    ".spec.pods.volumes[].name": _reserved("ledger", "config", "work"),
+    ".spec.pods.volumes[].emptyDir.sizeLimit": (_IS_AMOUNT,),
+    ".spec.pods.volumeMounts[].mountPath": (
+        Rule(
+            "!self.matches('^/(ledger|config|work|dev|proc|sys)(/|$)')",
+            "Use a path outside /ledger, /config, /work, /dev, /proc and /sys.",
+        ),
+    ),
+    ".spec.extraInterfaces": (Rule("self.all(i, self.exists_one(j, j.port == i.port))", _UNIQUE_PORTS),),
+    ".spec.extraInterfaces[]": (_SESSION_LIMITS,),
+    ".spec.extraInterfaces[].name": _OWN_PORT_NAMES,
+    ".spec.extraInterfaces[].port": _OWN_PORTS,
+    ".spec.extraInterfaces[].acceptedEndpoints[]": (
+        # `matches` fails for an invalid expression. CCF does not know RE2's flags and named groups.
+        Rule(
+            "''.matches(self) in [true, false] && !self.matches('[(][?][^:]')",
+            "Use a regular expression without flags or lookaheads, such as /node/.*.",
+        ),
+    ),
+    ".spec.nodeData": (
+        Rule(
+            " && ".join(f"!has(self.{key})" for key in spec.OWN_NODE_DATA),
+            "The operator sets name, volume and generation. Use other keys.",
+        ),
+    ),
+}
+
+
 RULES: dict[str, tuple[Rule, ...]] = {
     "": (
         Rule(
@@ -309,6 +404,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
         ),
     ),
     ".spec": (
+        Rule(_all("self.pods.sidecars", "s", _all("s.ports", "p", _NOT_OF_AN_INTERFACE)), _UNIQUE_PORTS),
         *(
             Rule(
                 f"!has(self.confidential) || {allowed}",
@@ -356,14 +452,7 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ".spec.restore.source": LOCATION_RULES,
     ".spec.members[].certificate": _pem_source("CERTIFICATE"),
     ".spec.members[].encryptionPublicKey": _pem_source("PUBLIC KEY"),
-    ".spec.clientInterface": (
-        Rule(
-            "(has(self.maxOpenSessionsHard) ? self.maxOpenSessionsHard : 1010) > "
-            "(has(self.maxOpenSessionsSoft) ? self.maxOpenSessionsSoft : 1000)",
-            "maxOpenSessionsHard must be greater than maxOpenSessionsSoft, or CCF does not start. Set both, for "
-            "example maxOpenSessionsSoft: 2000 and maxOpenSessionsHard: 2010.",
-        ),
-    ),
+    ".spec.clientInterface": (_SESSION_LIMITS,),
     ".spec.services.client": _SERVICE_RULES,
     ".spec.services.governance": _SERVICE_RULES,
     ".spec.services.primary": _SERVICE_RULES,
@@ -384,6 +473,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
     ),
     ".spec.pods": (
         Rule(
+            f"{_all('self.volumeMounts', 'm', _IS_DECLARED)} && "
+            + _all("self.sidecars", "s", _all("s.volumeMounts", "m", _IS_DECLARED)),
+            "Each mount must name a volume in pods.volumes. You cannot mount the operator's volumes.",
+        ),
+        Rule(
             "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "
             "k == 'app.kubernetes.io/managed-by')",
             "The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix "
@@ -400,16 +494,8 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "pods.runAsUser has no effect if pods.userAssignment is Platform. Remove one of them.",
         ),
     ),
-    ".spec.pods.helperResources": (
-        _request_within_limit("cpu", "cpu"),
-        _request_within_limit("memory", "memory"),
-        _request_within_limit("ephemeral__dash__storage", "ephemeral-storage"),
-    ),
-    **{
-        f".spec.pods.helperResources.{kind}.{name}": (_IS_AMOUNT,)
-        for kind in ("requests", "limits")
-        for name in ("cpu", "memory", "ephemeral-storage")
-    },
+    **_resource_rules(".spec.pods.helperResources"),
+    **_ADDITION_RULES,
     ".spec.pods.securityContext": (
         Rule(
             "!has(self.runAsUser) && !has(self.runAsGroup) && !has(self.fsGroup) && !has(self.runAsNonRoot)",
@@ -456,19 +542,23 @@ PATTERNS: dict[str, str] = {
     spec.QUANTITY_PATTERN: "Use a Kubernetes quantity, such as 10Gi.",
     ccf_settings.ADDRESS_PATTERN: "Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.",
     ccf_settings.DATA_SIZE_PATTERN: "Use an integer with the unit B, KB, MB or GB, such as 5MB.",
-    OBJECT_NAME_PATTERN: "Use an object name that consists of lower-case letters, digits, '-' and '.'.",
+    OBJECT_NAME_PATTERN: "Use a name with only lower-case letters, digits, '-' and '.'.",
     spec.ALTERNATIVE_NAME_PATTERN: "Use a type and a value, such as dNSName:bank.example or iPAddress:192.0.2.7.",
     spec.SUBJECT_NAME_PATTERN: "Use a subject name that starts with CN=, such as CN=Bank.",
     DATA_KEY_PATTERN: "Use a valid ConfigMap or Secret key, such as alice_cert.pem.",
     spec.MEMBER_NAME_PATTERN: "Use lower-case letters, digits and '-', such as alice or bank-of-bob.",
     pod_settings.SELINUX_LEVEL_PATTERN: "Use an SELinux level, such as s0:c123,c456.",
-    spec.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
+    pod_additions.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
     spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.22 or 7.0.0-rc1.",
     confidential.HOST_DATA_PATTERN: "Use a SHA-256 digest of 64 lower-case hexadecimal digits.",
     spec.DNS_SUFFIX_PATTERN: "Use a lower-case DNS name without a leading or trailing dot, such as ccf.internal.",
     exposure.IPV4_RANGE_PATTERN: "Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.",
     exposure.QUALIFIED_NAME_PATTERN: "Use a name with an optional DNS prefix, such as example.com/internal.",
-    spec.IMAGE_PATTERN: "Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.",
+    pod_additions.NAME_PATTERN: "Use lower-case letters, digits and '-'. Start with a letter.",
+    pod_additions.PORT_NAME_PATTERN: "Use lower-case letters, digits and single '-' characters. Start with a letter.",
+    pod_additions.MOUNT_PATH_PATTERN: "Use an absolute path without '..' or a trailing slash, such as /etc/app.",
+    pod_additions.SUB_PATH_PATTERN: "Use a relative path without '..', such as ca.pem.",
+    pod_additions.IMAGE_PATTERN: "Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.",
 }
 """The validation message for each pattern. Without these, the API server would show only the regular expression."""
 

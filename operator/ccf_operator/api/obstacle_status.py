@@ -64,6 +64,7 @@ class ObstacleReason(StrEnum):
     CONTAINERS_NOT_INITIALIZED = "ContainersNotInitialized"
     CONTAINERS_NOT_READY = "ContainersNotReady"
     READINESS_GATES_NOT_READY = "ReadinessGatesNotReady"
+    SIDECAR_EXITED = "SidecarExited"
     OOM_KILLED = "OOMKilled"
     FAILED_MOUNT = "FailedMount"
     FAILED_ATTACH_VOLUME = "FailedAttachVolume"

@@ -17,7 +17,7 @@ HTTP: Final = f"{INTERFACE}.http_configuration"
 """Paths in CCF's configuration: INTERFACE matches any RPC interface of a node, and HTTP matches its HTTP limits."""
 
 OWNED: Final[Mapping[str, str]] = {
-    "network": "The operator assigns the names and ports that nodes use. Set limits for clients in `clientInterface`.",
+    "network": "The operator assigns the names and ports that nodes use. Use `clientInterface` and `extraInterfaces`.",
     "network.node_to_node_tls_interface": "No CCF release uses this setting yet.",
     "network.acme": "CCF 7 removed ACME. Use an ingress instead.",
     f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 removed ACME. Use an ingress instead.",
@@ -34,7 +34,7 @@ OWNED: Final[Mapping[str, str]] = {
     "enclave": "Pass the application with the `--enclave-file` argument in `command`.",
     "enclave.type": "The enclave type is always Release.",
     "node_certificate": "Configure node and service certificates in `certificates`.",
-    "node_data_json_file": "The operator uses the node data to record the name of the pod.",
+    "node_data_json_file": "The operator uses the node data to record the name of the pod. Add keys in `nodeData`.",
     "node_client_interface": "A pod has only one network interface.",
     "pending_node_timeout": "The value is always 0s, because otherwise each join retry grows the ledger.",
     "ledger": "The operator gives each node its own ledger directory.",

@@ -8,7 +8,9 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, StringConstraints, field_validator
 
 from ccf_operator.api.base import ApiModel
+from ccf_operator.api.pod_additions import BY_NAME, Sidecar, Volume, VolumeMounts
 from ccf_operator.api.references import ObjectName
+from ccf_operator.api.resources import ResourceRequirements
 
 DEFAULT_REQUESTS: dict[str, int | str] = {"cpu": "100m", "memory": "256Mi"}
 """The default resource requests of the CCF container. They are not zero, so that nodes are not evicted first.
@@ -139,34 +141,6 @@ MetadataValue = Annotated[str, StringConstraints(max_length=4096)]
 LabelValue = Annotated[str, StringConstraints(max_length=63)]
 
 
-QUANTITY_PATTERN = r"^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$"
-
-_Quantity = Annotated[int, Field(ge=0)] | Annotated[str, StringConstraints(pattern=QUANTITY_PATTERN)]
-_QUANTITY_SCHEMA: dict[str, Any] = {"maxLength": 32}
-
-
-class ResourceAmounts(ApiModel):
-    """Amounts of the resources that a helper pod uses."""
-
-    cpu: _Quantity | None = Field(default=None, description="CPU, such as `250m`.", json_schema_extra=_QUANTITY_SCHEMA)
-    memory: _Quantity | None = Field(
-        default=None, description="Memory, such as `256Mi`.", json_schema_extra=_QUANTITY_SCHEMA
-    )
-    ephemeral_storage: _Quantity | None = Field(
-        default=None,
-        alias="ephemeral-storage",
-        description="Local disk space, such as `1Gi`.",
-        json_schema_extra=_QUANTITY_SCHEMA,
-    )
-
-
-class HelperResources(ApiModel):
-    """Resource requests and limits of helper pods."""
-
-    requests: ResourceAmounts | None = Field(default=None, description="Resources to reserve.")
-    limits: ResourceAmounts | None = Field(default=None, description="Maximum resources that a helper pod can use.")
-
-
 class Pods(ApiModel):
     """Settings of the pods that run the CCF nodes."""
 
@@ -179,12 +153,27 @@ class Pods(ApiModel):
         "joining nodes.",
         json_schema_extra=_resources_schema,
     )
-    helper_resources: HelperResources | None = Field(
+    helper_resources: ResourceRequirements | None = Field(
         default=None,
         description="Resource requests and limits of the helper pods, which probe images and which verify, copy, back "
         "up and restore ledgers. For each value that you omit, the operator chooses one that fits the namespace's "
         "LimitRanges. A change replaces no node.",
     )
+    # With more containers, the kubelet would cut off the end of CCF's termination message.
+    sidecars: list[Sidecar] = Field(
+        default_factory=list,
+        max_length=4,
+        description="Additional containers of the node pods. They start after CCF, have its user and restrictions, "
+        "are not restarted, and get 2 seconds to stop.",
+        json_schema_extra=BY_NAME,
+    )
+    volumes: list[Volume] = Field(
+        default_factory=list,
+        max_length=16,
+        description="Additional volumes of the node pods.",
+        json_schema_extra=BY_NAME,
+    )
+    volume_mounts: VolumeMounts = Field(default_factory=list, description="Additional mounts of the CCF container.")
     node_selector: dict[str, str] = Field(
         default_factory=dict,
         description="Labels that a Kubernetes node must have to run the pods. With `confidential`, they apply only to "

@@ -21,7 +21,7 @@ DataKey = Annotated[str, StringConstraints(pattern=DATA_KEY_PATTERN, min_length=
 class LocalRef(ApiModel):
     """A reference to an object in the same namespace."""
 
-    name: ObjectName = Field(description="Name of the object, in the namespace of the network.")
+    name: ObjectName = Field(description="Name of the object in the same namespace.")
 
 
 class DataKeyRef(LocalRef):

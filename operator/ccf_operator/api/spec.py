@@ -21,6 +21,7 @@ from ccf_operator.api.ccf_settings import (
     CoseSignatures,
     DataSize,
     Enclave,
+    ExtraInterface,
     IdentityHistoryFetch,
     Jwt,
     Ledger,
@@ -34,6 +35,7 @@ from ccf_operator.api.ccf_settings import (
 from ccf_operator.api.confidential import VIRTUAL_NODE_SELECTOR, VIRTUAL_NODE_TOLERATION, Confidential
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.exposure import NetworkPolicy, Services
+from ccf_operator.api.pod_additions import BY_NAME, EnvironmentVariable, Image
 from ccf_operator.api.pod_settings import Pods, Spread
 from ccf_operator.api.references import DataKey, LocalRef, ObjectName
 from ccf_operator.model.durations import Duration
@@ -43,8 +45,6 @@ QUANTITY_PATTERN = r"^[0-9]+(\.[0-9]+)?(m|k|M|G|T|P|E|Ki|Mi|Gi|Ti|Pi|Ei)?$"
 ALTERNATIVE_NAME_PATTERN = r"^(dNSName|iPAddress):[^\s:][^\s]*$"
 SUBJECT_NAME_PATTERN = r"^CN=[^\r\n]+$"
 MEMBER_NAME_PATTERN = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"
-IMAGE_PATTERN = r"^\S+$"
-VARIABLE_NAME_PATTERN = r"^[-._a-zA-Z][-._a-zA-Z0-9]*$"
 DNS_SUFFIX_PATTERN = r"^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?[.])*[a-z]([-a-z0-9]{0,61}[a-z0-9])?$"
 CCF_VERSION_PATTERN = r"^[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}(-(dev|rc)[0-9]{1,4})?$"
 
@@ -73,17 +73,6 @@ class AccessMode(StrEnum):
 
     READ_WRITE_ONCE = "ReadWriteOnce"
     READ_WRITE_ONCE_POD = "ReadWriteOncePod"
-
-
-class EnvironmentVariable(ApiModel):
-    """An environment variable of the CCF container."""
-
-    name: Annotated[str, StringConstraints(pattern=VARIABLE_NAME_PATTERN, max_length=253)] = Field(
-        description="Name of the variable."
-    )
-    value: Annotated[str, StringConstraints(max_length=4096)] = Field(
-        description="Value of the variable. Do not use it for secrets, because CCF logs its environment at startup."
-    )
 
 
 class ConfigMapKeyRef(ApiModel):
@@ -447,7 +436,14 @@ class Rollout(ApiModel):
     )
 
 
-_BY_NAME: dict[str, Any] = {"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]}
+OWN_NODE_DATA = {"name": "string", "volume": "string", "generation": "integer"}
+"""The keys of the node data that the operator sets, with their JSON types."""
+
+_NODE_DATA_SCHEMA: dict[str, Any] = {
+    "x-kubernetes-preserve-unknown-fields": True,
+    # A CEL rule can reject only declared keys.
+    "properties": {key: {"type": kind, "description": "Not allowed."} for key, kind in OWN_NODE_DATA.items()},
+}
 
 
 class CCFNetworkSpec(ApiModel):
@@ -460,7 +456,7 @@ class CCFNetworkSpec(ApiModel):
         description="Desired number of CCF nodes. Use an odd number, because an even number tolerates no more "
         "failures than the odd number below it.",
     )
-    image: Annotated[str, StringConstraints(pattern=IMAGE_PATTERN, min_length=1, max_length=1024)] = Field(
+    image: Image = Field(
         description="Container image of the CCF application. Changing it starts a rollout, during which nodes with "
         "the old and the new image run together. A node can join only if the members have allowed its code."
     )
@@ -476,7 +472,7 @@ class CCFNetworkSpec(ApiModel):
         default_factory=list,
         max_length=16,
         description="Secrets with credentials for pulling the image.",
-        json_schema_extra=_BY_NAME,
+        json_schema_extra=BY_NAME,
     )
     command: list[Annotated[str, StringConstraints(min_length=1, max_length=4096)]] = Field(
         default_factory=lambda: ["/opt/ccf/bin/js_generic"],
@@ -489,8 +485,9 @@ class CCFNetworkSpec(ApiModel):
     env: list[EnvironmentVariable] = Field(
         default_factory=list,
         max_length=64,
-        description="Environment variables of the CCF container.",
-        json_schema_extra=_BY_NAME,
+        description="Environment variables of the CCF container. CCF logs their values at startup, including those "
+        "from Secrets, so prefer a Secret in `pods.volumes`.",
+        json_schema_extra=BY_NAME,
     )
     enclave: Enclave | None = Field(
         default=None, description="Platform that a CCF 6 image was built for. CCF 7 detects the platform automatically."
@@ -500,7 +497,7 @@ class CCFNetworkSpec(ApiModel):
         max_length=64,
         description="Initial members of the consortium. After the service is created, this list is immutable, and you "
         "change the members with governance proposals.",
-        json_schema_extra=_BY_NAME,
+        json_schema_extra=BY_NAME,
     )
     constitution: Constitution = Field(
         description="Initial constitution of the service. After the service is created, this field is immutable, and "
@@ -560,6 +557,16 @@ class CCFNetworkSpec(ApiModel):
         description="Limits of the interface that clients and members use. They do not apply to the separate "
         "interfaces for joining nodes and for the operator.",
     )
+    extra_interfaces: list[ExtraInterface] = Field(
+        default_factory=list,
+        max_length=8,
+        description="Additional RPC interfaces. Each is a port of the client, primary and headless Services, and is "
+        "open to `networkPolicy.clients`.",
+        json_schema_extra=BY_NAME,
+    )
+    node_data: dict[str, Any] | None = Field(
+        default=None, description="Public data that CCF stores with each node.", json_schema_extra=_NODE_DATA_SCHEMA
+    )
     services: Services | None = Field(
         default=None,
         description="Settings of the Services for clients and for members. Changing them replaces no node. List their "
@@ -604,8 +611,8 @@ class CCFNetworkSpec(ApiModel):
     )
     confidential: Confidential | None = Field(
         default=None,
-        description="If set, the nodes run on AMD SEV-SNP in pods that contain only the CCF container. This has not "
-        "been tested on confidential hardware.",
+        description="If set, the nodes run on AMD SEV-SNP in pods that contain no code from the operator. This has "
+        "not been tested on confidential hardware.",
     )
     jwt: Jwt = Field(default_factory=Jwt, description="Settings for issuers of JSON Web Tokens.")
     worker_threads: int | None = Field(
@@ -696,6 +703,12 @@ class CCFNetworkSpec(ApiModel):
     def host_data(self) -> str | None:
         """Return the digest of the security policy. The observer fills it in if the user has not set it."""
         return self.confidential.security_policy.host_data if self.confidential is not None else None
+
+    @property
+    def extra_ports(self) -> list[int]:
+        """Return the ports of the extra interfaces and of the sidecars."""
+        of_sidecars = (port.container_port for sidecar in self.pods.sidecars for port in sidecar.ports)
+        return [*(interface.port for interface in self.extra_interfaces), *of_sidecars]
 
     @property
     def node_pods(self) -> Pods:

@@ -172,7 +172,7 @@ class CCFStatus(StatusModel):
 
 
 class NetworkStatus(StatusModel):
-    """The observed state of the CCF network. A field whose description starts with "Internal:" is the operator's
+    """The observed state of the CCF network. A field whose description starts with "Internal" is the operator's
     bookkeeping. Do not rely on it in scripts or alerts.
     """
 

@@ -118,6 +118,7 @@ class PodView:
     created_at: datetime
     phase: str
     ready: bool
+    """Whether the pod is Ready, or would be without `sidecars`."""
     ip: str | None
     machine: str | None
     owner_uid: str | None
@@ -149,6 +150,10 @@ class PodView:
     """The port of the node's interface for joiners, if it has one."""
     others: Mapping[str, ContainerView] = field(default_factory=dict)
     """The containers that other software has injected into the pod."""
+    sidecars: Mapping[str, ContainerView] = field(default_factory=dict)
+    """The containers from `spec.pods.sidecars`."""
+    has_deadline: bool = False
+    """Whether the pod has the deadline that `StopSidecars` sets."""
     has_controller: bool = True
     """Whether the pod has a controller owner reference. A cluster restore may have removed it."""
     not_ready: NotReady | None = None
@@ -201,7 +206,11 @@ class PodView:
     def every_container(self) -> Mapping[str, ContainerView]:
         """All containers by name, including injected ones."""
         ours = {"stage": self.stage, "ccf": self.ccf, "scanner": self.scanner, "sync": self.syncer or ContainerView()}
-        return {**{name: view for name, view in ours.items() if view != ContainerView()}, **self.others}
+        return {
+            **{name: view for name, view in ours.items() if view != ContainerView()},
+            **self.sidecars,
+            **self.others,
+        }
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,7 @@ not reported is unknown.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -17,6 +18,7 @@ from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
 from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
 from ccf_operator.domain.observation import (
+    FINAL_PHASES,
     ClaimView,
     ContainerView,
     DecisionView,
@@ -45,6 +47,9 @@ DRAINING_TAINTS = frozenset(
     }
 )
 """Taints that kubectl, a cluster upgrade or an autoscaler puts on a Kubernetes node that is being drained."""
+
+_MAYBE_TRUNCATED = 1024
+"""The kubelet reports the last 2048 bytes of a log, or fewer in a pod with more than six containers."""
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
@@ -118,6 +123,8 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     has_syncer = any(one.get("name") == SYNC for one in spec.get("initContainers") or ())
     durability = (metadata.get("annotations") or {}).get(labels.DURABILITY)
     report = None if has_stage else (metadata.get("annotations") or {}).get(labels.STAGE_REPORT)
+    sidecars = set(filter(None, (metadata.get("annotations") or {}).get(labels.SIDECARS, "").split(",")))
+    ready = _condition(status, "Ready").get("status") == "True" or _waits_only_for(sidecars, raw)
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -126,18 +133,20 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         deleting=metadata.get("deletionTimestamp") is not None,
         created_at=moment(metadata.get("creationTimestamp")) or _EPOCH,
         phase=status.get("phase") or "Pending",
-        ready=_condition(status, "Ready").get("status") == "True",
+        ready=ready,
         ip=pod_address(status),
         machine=spec.get("nodeName") or None,
         owner_uid=owner_uid(raw),
         stage=stage if report is None else staged_with(report),
-        ccf=container_view(status.get("containerStatuses"), CCF),
+        ccf=_without_secrets(container_view(status.get("containerStatuses"), CCF), spec),
         unschedulable=unschedulable,
         scanner=_scanner(status),
         reason=status.get("reason") or "",
         message=status.get("message") or "",
         disruption=(target.get("reason") or "DisruptionTarget") if target.get("status") == "True" else None,
-        others=_others(status),
+        others={name: one for name, one in _others(status).items() if name not in sidecars},
+        sidecars={name: container_view(status.get("containerStatuses"), name) for name in sorted(sidecars)},
+        has_deadline=spec.get("activeDeadlineSeconds") == 1,
         spec_digest=spec_digest(raw),
         revision=_revision(metadata),
         join_target=(metadata.get("annotations") or {}).get(labels.JOIN_TARGET),
@@ -151,7 +160,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
             for one in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
         },
         has_controller=controller_of(raw) is not None,
-        not_ready=_not_ready(status),
+        not_ready=None if ready else _not_ready(status),
         claim=_claim(spec),
         generation=_generation(spec),
         image_digest=_image_digest(status),
@@ -163,6 +172,31 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         follows_staging_pod=report is not None,
         is_gated=is_gated,
     )
+
+
+def _waits_only_for(sidecars: set[str], pod: Mapping[str, Any]) -> bool:
+    """Return whether a pod is unready only because some of these containers are."""
+    status, gates = pod.get("status") or {}, (pod.get("spec") or {}).get("readinessGates") or ()
+    reported = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
+    unready = {one.get("name") for one in reported if not one.get("ready")}
+    gates_pass = all(_condition(status, gate["conditionType"]).get("status") == "True" for gate in gates)
+    return bool(unready) and unready <= sidecars and gates_pass and status.get("phase") not in FINAL_PHASES
+
+
+def _without_secrets(ccf: ContainerView, spec: Mapping[str, Any]) -> ContainerView:
+    """Remove the values of Secrets from CCF's last output, which the status quotes.
+
+    CCF logs its arguments and its environment at every log level, and any of them can refer to a Secret's variable.
+    """
+    variables = [it for one in spec.get("containers") or () if one.get("name") == CCF for it in one.get("env") or ()]
+    if ccf.terminated is None or not any("secretKeyRef" in (one.get("valueFrom") or {}) for one in variables):
+        return ccf
+    lines = ccf.terminated.message.split("\n")
+    if len(ccf.terminated.message.encode()) >= _MAYBE_TRUNCATED:
+        del lines[0]  # It may be the end of a value.
+    marks = ("CLI args: ", "Environment: ", *(f'"{one["name"]}": ' for one in variables))
+    message = "\n".join(line for line in lines if not any(mark in line for mark in marks))
+    return replace(ccf, terminated=replace(ccf.terminated, message=message))
 
 
 def _user(spec: Mapping[str, Any]) -> int | None:

@@ -17,6 +17,7 @@ from ccf_operator.inputs import security_policy
 from ccf_operator.model import labels, names
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.pod_additions import as_manifest
 
 _IN_WORKING_DIRECTORY = ("/bin/sh", "-c", f'cd {layout.WORK} && exec "$@"', layout.CCF)
 """The prefix of the command. CCF needs a writable working directory, but the policy allows only that of the image."""
@@ -55,7 +56,7 @@ _DENIED_IN_POD = ("seccompProfile", "supplementalGroups")
 
 
 def attested(manifest: dict[str, Any], order: NodeOrder) -> dict[str, Any]:
-    """Return the attested form of a node's pod. Its only container is CCF.
+    """Return the attested form of a node's pod. It has no container from the operator.
 
     It meets the `baseline` Pod Security Standard. `restricted` requires a seccomp profile and dropped capabilities,
     which the policy denies. The pod has no policy annotation if the order has no policy, as in a policy template.
@@ -86,9 +87,9 @@ def attested(manifest: dict[str, Any], order: NodeOrder) -> dict[str, Any]:
     return {**manifest, "metadata": metadata, "spec": {**body, "containers": [container]}}
 
 
-def _environment(spec: CCFNetworkSpec) -> list[dict[str, str]]:
-    values = {_THIM_VARIABLE: _THIM_PLACEHOLDER, **{variable.name: variable.value for variable in spec.env}}
-    return [{"name": name, "value": value} for name, value in values.items()]
+def _environment(spec: CCFNetworkSpec) -> list[dict[str, Any]]:
+    variables = [{"name": _THIM_VARIABLE, "value": _THIM_PLACEHOLDER}, *map(as_manifest, spec.env)]
+    return list({variable["name"]: variable for variable in variables}.values())
 
 
 def attestation_settings(spec: CCFNetworkSpec) -> Attestation:

@@ -15,12 +15,13 @@ from typing import Any
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from ccf_operator.api.base import ApiModel
-from ccf_operator.api.ccf_settings import Enclave, LogFormat, Redirections
+from ccf_operator.api.ccf_settings import Enclave, ExtraInterface, LogFormat, Redirections
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.versions.configuration_keys import known_part
 from ccf_operator.ccf.versions.operator_features import OperatorFeature, enabled_features
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.contract import layout
+from ccf_operator.domain.nodes.join_interface import JOIN, NODE_ROW
 from ccf_operator.model import names
 from ccf_operator.model.durations import Duration, milliseconds
 from ccf_operator.render.attested_pod import attestation_settings
@@ -61,7 +62,9 @@ def config_json(order: NodeOrder) -> str:
     """Return a node's configuration file as JSON (CCF facts §3), without the keys that its CCF version lacks."""
     configuration = json.loads(_environment().get_template("config.json.j2").render(_variables(order)))
     share_snapshots(configuration, order.version, order.peer_versions)
-    own = configuration["network"]["rpc_interfaces"]["operator"]
+    interfaces = configuration["network"]["rpc_interfaces"]
+    interfaces |= {one.name: _extra_interface(one, order.host) for one in order.spec.extra_interfaces}
+    own = interfaces["operator"]
     for feature in enabled_features(FOR_THE_OPERATOR, order.version, order.peer_versions):
         own.setdefault("enabled_operator_features", []).append(feature)
     return json.dumps(known_part(configuration, order.version), indent=2) + "\n"
@@ -152,6 +155,19 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
     }
 
 
+def _extra_interface(given: ExtraInterface, host: str) -> dict[str, Any]:
+    """Return the settings of a user's interface. It never serves the endpoints that add or remove nodes."""
+    allowed = f"(?:{'|'.join(given.accepted_endpoints or ['.*'])})"
+    return {
+        "bind_address": f"0.0.0.0:{given.port}",
+        "published_address": f"{host}:{given.port}",
+        "endorsement": {"authority": "Service"},
+        **_explicit_settings(given, "name", "port", "redirections"),
+        **_redirections(given.redirections),
+        **_accepted_endpoints([JOIN, NODE_ROW], allowed),
+    }
+
+
 def _redirections(given: Redirections | None) -> dict[str, Any]:
     """Return the `redirections` setting of an interface.
 
@@ -182,9 +198,9 @@ def _alternative_name(host: str) -> str:
         return f"dNSName:{host}"
 
 
-def _accepted_endpoints(closed: list[str] | None) -> dict[str, list[str]]:
-    """Return the setting that accepts all paths except `closed`. CCF takes only an allowlist of ECMAScript regexes."""
-    return {"accepted_endpoints": [f"(?!({'|'.join(map(re.escape, closed))})$).*"]} if closed else {}
+def _accepted_endpoints(closed: list[str] | None, allowed: str = ".*") -> dict[str, list[str]]:
+    """Return the setting that accepts `allowed` except `closed`. CCF takes only an allowlist of ECMAScript regexes."""
+    return {"accepted_endpoints": [f"(?!({'|'.join(map(re.escape, closed))})$){allowed}"]} if closed else {}
 
 
 def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
@@ -245,7 +261,8 @@ def alternative_names(order: NodeOrder) -> list[str]:
             *(service + domain for service in services for domain in domains),
         )
     ]
-    redirects = _redirect_names(order.spec.client_interface.redirections)
+    interfaces = order.spec.client_interface, *order.spec.extra_interfaces
+    redirects = (name for interface in interfaces for name in _redirect_names(interface.redirections))
     return list(dict.fromkeys([*own, *order.spec.certificates.subject_alt_names, *redirects]))
 
 

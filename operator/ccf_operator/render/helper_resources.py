@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any
 
-from ccf_operator.api.pod_settings import HelperResources
+from ccf_operator.api.resources import ResourceRequirements
 from ccf_operator.model.quantities import parse_quantity
 
 Resources = Mapping[str, Mapping[str, int | str]]
@@ -55,7 +55,7 @@ class _Bounds:
 
 def helper_resources(
     nodes: Resources,
-    configured: HelperResources | None = None,
+    configured: ResourceRequirements | None = None,
     limit_ranges: LimitRanges = (),
     *,
     like_nodes: bool = False,

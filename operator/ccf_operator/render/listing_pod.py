@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ccf_operator.api.backup_location import BackupLocation
-from ccf_operator.api.pod_settings import HelperResources
+from ccf_operator.api.resources import ResourceRequirements
 from ccf_operator.contract.backup_listing import dump_location
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.model import labels
@@ -31,7 +31,7 @@ class ListingPod:
     user: int | None
     pull_secret: str | None = None
     authorities: str | None = None
-    resources: HelperResources | None = None
+    resources: ResourceRequirements | None = None
     priority_class: str | None = None
     service_account: str | None = None
     """The ServiceAccount to use if the location has none."""

@@ -44,11 +44,12 @@ def network_policy(
     *,
     peers_use_operator_interface: bool,
     members: Sequence[Mapping[str, Any]] | None = None,
+    extra_ports: Sequence[int] = (),
 ) -> dict[str, Any]:
     """Return the NetworkPolicy for all pods of a network.
 
     `clients` lists the NetworkPolicy peers that may use the client interface. None allows all sources. `members` lists
-    additional peers for that interface.
+    additional peers for that interface. The clients and the network's own pods may also use `extra_ports`.
     """
     own = {"podSelector": {"matchLabels": labels.network_labels(network)}}
     operators = {
@@ -56,10 +57,10 @@ def network_policy(
         "podSelector": {"matchLabels": dict(operator.labels)},
     }
     rules = [
-        _rule(_PEER_PORTS, own),
+        _rule((*_PEER_PORTS, *extra_ports), own),
         _rule(_OPERATOR_PORTS, operators),
         *([_rule((names.OPERATOR_PORT,), own)] if peers_use_operator_interface else []),
-        *([_rule((names.CLIENT_PORT,), *clients or ())] if clients is None or clients else []),
+        *([_rule((names.CLIENT_PORT, *extra_ports), *clients or ())] if clients is None or clients else []),
         *([_rule((names.CLIENT_PORT,), *members)] if members else []),
     ]
     return {

@@ -46,6 +46,7 @@ def config_map(order: NodeOrder) -> dict[str, Any]:
     complete ledger. With that token, someone could receive the public part of the ledger, or send the joiner a ledger,
     which must still pass verification.
     """
+    own_data = {"name": order.record.name, "volume": order.record.volume, "generation": order.record.generation}
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -59,9 +60,7 @@ def config_map(order: NodeOrder) -> dict[str, Any]:
         "data": {
             layout.CONFIG_FILE: config_json(order),
             layout.STAGE_FILE: dump_plan(stage_plan(order)),
-            layout.NODE_DATA_FILE: to_json(
-                {"name": order.record.name, "volume": order.record.volume, "generation": order.record.generation}
-            ),
+            layout.NODE_DATA_FILE: to_json((order.spec.node_data or {}) | own_data),
             **_files(order),
         },
     }

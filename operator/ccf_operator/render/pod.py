@@ -22,6 +22,7 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.labels import Role
 from ccf_operator.render.attested_pod import attested
 from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.pod_additions import add_user_parts, as_manifest
 from ccf_operator.render.scheduling import scheduling_terms
 
 GRACE_SECONDS = 30
@@ -116,7 +117,10 @@ def pod(order: NodeOrder) -> dict[str, Any]:
         body["serviceAccountName"] = pods.service_account_name
     if spec.image_pull_secrets:
         body["imagePullSecrets"] = [{"name": secret.name} for secret in spec.image_pull_secrets]
-    return attested(manifest, order) if spec.is_confidential else manifest
+    if spec.is_confidential:
+        manifest = attested(manifest, order)
+    add_user_parts(manifest, order)
+    return manifest
 
 
 def _as_json(revision: Revision) -> str:
@@ -159,6 +163,7 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
             {"name": "operator", "containerPort": names.OPERATOR_PORT},
             {"name": "node", "containerPort": names.NODE_PORT},
             *([{"name": "join", "containerPort": join_port}] if join_port is not None else []),
+            *({"name": one.name, "containerPort": one.port} for one in spec.extra_interfaces),
         ],
         "resources": dict(spec.pods.resources),
         "securityContext": confined(),
@@ -183,7 +188,7 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
     if order.hands_over or (spec.is_confidential and spec.ignore_first_sigterm):
         container["lifecycle"] = {"preStop": {"exec": {"command": ["/bin/sh", "-c", _HAND_OVER]}}}
     if spec.env:
-        container["env"] = [{"name": variable.name, "value": variable.value} for variable in spec.env]
+        container["env"] = [as_manifest(variable) for variable in spec.env]
     if spec.image_pull_policy is not None:
         container["imagePullPolicy"] = spec.image_pull_policy
     if order.platform.ipv6_first:

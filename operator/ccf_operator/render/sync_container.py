@@ -24,7 +24,7 @@ def needs_sync_container(order: NodeOrder) -> bool:
 def with_sync_container(pod: dict[str, Any], order: NodeOrder, limit_ranges: LimitRanges = ()) -> dict[str, Any]:
     """Return a node's pod with the sidecar, which starts after `stage` has created the generation."""
     body = pod["spec"]
-    [ccf] = body["containers"]
+    ccf, *others = body["containers"]
     remaining, own = shared_with_sidecar(ccf["resources"], limit_ranges)
     sidecar = {
         "name": layout.SYNC,
@@ -37,5 +37,5 @@ def with_sync_container(pod: dict[str, Any], order: NodeOrder, limit_ranges: Lim
         "terminationMessagePolicy": "FallbackToLogsOnError",
         "volumeMounts": [{"name": "ledger", "mountPath": layout.VOLUME, "readOnly": True}],
     }
-    containers = {"initContainers": [*body["initContainers"], sidecar], "containers": [{**ccf, "resources": remaining}]}
-    return {**pod, "spec": {**body, **containers}}
+    containers = [{**ccf, "resources": remaining}, *others]
+    return {**pod, "spec": {**body, "initContainers": [*body["initContainers"], sidecar], "containers": containers}}

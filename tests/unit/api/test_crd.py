@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 from pydantic import BaseModel, Field
 
 from ccf_operator.api import cel_rules, crd
@@ -165,6 +166,8 @@ def test_the_internal_marker_covers_a_subtree_and_nothing_else():
     assert not any("internal" in field for field in fields.values())
 
 
-@EACH_CRD
-def test_each_crd_fits_in_the_annotation_that_kubectl_apply_writes(definition):
-    assert len(json.dumps(definition(), separators=(",", ":"))) < 256 * 1024
+@pytest.mark.parametrize("file", sorted((REPOSITORY / "crds").glob("*.yaml")), ids=lambda file: file.name)
+def test_each_crd_fits_in_the_annotation_that_kubectl_apply_writes(file):
+    """kubectl writes each of `<>&` as six bytes. The margin is for the metadata that other tools add."""
+    text = json.dumps(yaml.safe_load(file.read_text()), separators=(",", ":"))
+    assert len(text) + 5 * sum(map(text.count, "<>&")) < 0.95 * 256 * 1024

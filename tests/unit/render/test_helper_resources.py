@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.pod_settings import HelperResources
+from ccf_operator.api.resources import ResourceRequirements
 from ccf_operator.domain import spec_digests
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.model.quantities import parse_quantity
@@ -88,7 +88,7 @@ def test_resources_are_adjusted_minimally_to_fit_settings_and_limit_ranges(
     nodes, configured, item, name, expected
 ) -> None:
     limit_range = {"spec": {"limits": [{"type": "Container", **item}]}}
-    found = helper_resources(nodes, HelperResources.model_validate(configured), [limit_range])
+    found = helper_resources(nodes, ResourceRequirements.model_validate(configured), [limit_range])
     assert (found["requests"].get(name), found["limits"].get(name)) == expected
 
 

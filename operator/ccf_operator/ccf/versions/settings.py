@@ -146,9 +146,14 @@ def unsupported_settings(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[Uns
     A field that is set to its default counts as unset, as it does when the operator computes a revision.
     """
     given = spec.model_dump(mode="json", by_alias=True, exclude_none=True, exclude_defaults=True)
+    fields = list(FIELDS.items())
+    for index, interface in enumerate(given.get("extraInterfaces", ())):
+        place = f"extraInterfaces[{index}]"
+        given[place] = interface
+        fields += [(key, field.replace("clientInterface", place)) for key, field in FIELDS.items() if INTERFACE in key]
     unknown = (
         UnsupportedSetting(field, version, Objection.UNKNOWN, releases_of(key).first_of(version.major))
-        for key, field in FIELDS.items()
+        for key, field in fields
         if field not in _DONE_BY_OPERATOR and version not in releases_of(key) and _is_given(given, field)
     )
     return (*unknown, *_too_large(spec, version))

@@ -88,11 +88,13 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
             f"The template assumes CCF {ASSUMED}, because the version in the image is unknown. Other major "
             "versions have other arguments. Specify the version with --ccf-version."
         )
-    if not policy_template.is_pinned(spec.image):
-        _warn(
-            f"The image {spec.image} is not pinned by digest. If its tag moves, the policy denies every new node, "
-            "including those of a recovery. Add @sha256:DIGEST to spec.image."
-        )
+    images = {"spec.image": spec.image, **{f"the image of sidecar {one.name}": one.image for one in spec.pods.sidecars}}
+    for field, image in images.items():
+        if not policy_template.is_pinned(image):
+            _warn(
+                f"The image {image} is not pinned by digest. If its tag moves, the policy denies every new node, "
+                f"including those of a recovery. Add @sha256:DIGEST to {field}."
+            )
     if spec.dns_suffix is None:
         _warn(
             "spec.dnsSuffix is not set. Confidential pods have no cluster DNS by default, so the nodes may not find "

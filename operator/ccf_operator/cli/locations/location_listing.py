@@ -15,7 +15,7 @@ import typer
 from pydantic import ValidationError
 
 from ccf_operator.api.backup_location import BackupLocation
-from ccf_operator.api.pod_settings import HelperResources
+from ccf_operator.api.resources import ResourceRequirements
 from ccf_operator.cli.arguments.user_files import read_bytes, refusing_bad_input
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.errors import Exit, Failure
@@ -89,10 +89,10 @@ def _source(address: str, options: ListingOptions) -> BackupLocation:
     return BackupLocation.model_validate(location(address, options))
 
 
-def _resources(options: ListingOptions) -> HelperResources:
+def _resources(options: ListingOptions) -> ResourceRequirements:
     given = {"requests": options.requests or (), "limits": options.limits or ()}
     try:
-        return HelperResources.model_validate(
+        return ResourceRequirements.model_validate(
             {kind: dict(one.partition("=")[::2] for one in values) for kind, values in given.items()}
         )
     except ValidationError as error:

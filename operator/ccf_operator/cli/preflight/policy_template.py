@@ -14,6 +14,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.releases import LINES
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.sample_objects import network_ref, samples
 
 _NAME = "ccf-node"
@@ -81,19 +82,29 @@ def _container(container: Object) -> Object:
         for key, value in container.items()
         if key not in _UNCONSTRAINED and (not key.endswith("Probe") or "exec" in value)
     }
-    variables: dict[str, str] = {}
+    variables: dict[str, str | None] = {}
     for variable in container.get("env", ()):
-        variables[variable["name"]] = _expand(variable["value"], variables)
+        variables[variable["name"]] = _expand(variable["value"], variables) if "value" in variable else None
     if variables:
-        kept["env"] = [{"name": name, "value": value} for name, value in variables.items()]
-    for key in ("command", "args"):
+        # The generator turns a reference into a wildcard, because the template does not include the Secret.
+        kept["env"] = [one | {"value": variables[one["name"]]} if "value" in one else one for one in container["env"]]
+    for key in container.keys() & {"command", "args"}:
         kept[key] = [_expand(word, variables) for word in container[key]]
-    kept["volumeMounts"] = [{k: v for k, v in mount.items() if k != "subPath"} for mount in container["volumeMounts"]]
+    mounts = container.get("volumeMounts", ())
+    kept["volumeMounts"] = [{key: value for key, value in mount.items() if key != "subPath"} for mount in mounts]
     dropped = [f"CAP_{name}" for name in _DEFAULT_CAPABILITIES]
     kept["securityContext"] = {**container["securityContext"], "capabilities": {"drop": dropped}}
     return kept
 
 
-def _expand(text: str, variables: dict[str, str]) -> str:
+def _expand(text: str, variables: dict[str, str | None]) -> str:
     """Replace `$(NAME)` and `$$` as the kubelet does. The generator does not, and the policy must match the result."""
-    return _REFERENCE.sub(lambda found: "$" if found[0] == "$$" else variables.get(found[1], found[0]), text)
+
+    def replacement(found: re.Match[str]) -> str:
+        value = "$" if found[0] == "$$" else variables.get(found[1], found[0])
+        if value is None:
+            why = f"A policy cannot allow {found[0]}, because that variable uses valueFrom and its value is unknown."
+            raise Failure(Exit.USAGE, why, "Remove the reference, and let the program read the variable.")
+        return value
+
+    return _REFERENCE.sub(replacement, text)

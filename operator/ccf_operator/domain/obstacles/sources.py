@@ -160,6 +160,16 @@ def _injected_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 )
 
 
+def _exited_sidecars(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield the user's sidecars that have exited while CCF is running."""
+    for pod in _wanted_pods(context):
+        for name, sidecar in pod.sidecars.items():
+            if pod.ccf.running and (end := sidecar.terminated) is not None:
+                message = f"Sidecar {name} exited with code {end.exit_code} ({end.reason}), and is not restarted."
+                reason = ObstacleReason.SIDECAR_EXITED
+                yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {pod.name}", reason, message, name)
+
+
 def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the nodes that are serving, but that Services exclude because their pods are not Ready."""
     for record in context.status.live_nodes():
@@ -397,6 +407,7 @@ _SOURCES = (
     _waiting_containers,
     _injected_containers,
     _not_ready,
+    _exited_sidecars,
     _events,
     _aborted_nodes,
     _out_of_memory,

@@ -325,6 +325,13 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _KUBELET,
+        ObstacleReason.SIDECAR_EXITED,
+        "A container from `spec.pods.sidecars` has exited. The node continues without it.",
+        "Correct spec.pods.sidecars, or list the node in spec.rollout.replace. To find the cause, run:",
+        _in_namespace("logs", "{name}", "-c", "{container}"),
+    ),
+    Advice(
+        _KUBELET,
         ObstacleReason.READINESS_GATES_NOT_READY,
         "A node answers, but a readiness gate that was added to its pod is not satisfied, so Services send no clients "
         "to it.",

@@ -33,7 +33,7 @@ elif words == ["config", "view", "--output=json"]:
     print(json.dumps({{"current-context": "test", "contexts": contexts}}))
 elif words[0] == "create":
     made = json.load(sys.stdin)
-    made["metadata"]["name"] = made["metadata"]["generateName"] + "1"
+    made["metadata"]["name"] = made["metadata"].get("name") or made["metadata"]["generateName"] + "1"
     print(json.dumps(made))
 elif words[0] == "logs" and (root / f"log-{{words[1]}}").exists():
     print((root / f"log-{{words[1]}}").read_text())

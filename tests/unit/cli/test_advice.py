@@ -8,7 +8,7 @@ from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, 
 from ccf_operator.api.node_status import PodState, Silence
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.cli.cluster.network import Network
-from ccf_operator.cli.views.advice import out_of_service_commands, with_flags
+from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
 from ccf_operator.model.command_lines import NetworkCommands
 from unit.cli import phases
@@ -39,7 +39,10 @@ def advised(next_step: str, command: str | None = None) -> list[str]:
     [
         ("kubectl ccf withdraw bank ab -n default", "kubectl ccf withdraw bank ab --context x --namespace default"),
         ("kubectl -n other logs a", "kubectl --context x -n other logs a"),
-        ("echo 'kubectl a' | kubectl create -f -", "echo 'kubectl a' | kubectl --context x create -f -"),
+        (
+            "echo 'kubectl a' | kubectl create -f -",
+            "echo 'kubectl a' | kubectl --context x --namespace default create -f -",
+        ),
         (
             "echo '{}' > p && kubectl ccf propose bank p -n default",
             "echo '{}' > p && kubectl ccf propose bank p --context x --namespace default",
@@ -90,8 +93,3 @@ def test_no_taint_is_suggested_for_a_ready_kubernetes_node() -> None:
     assert out_of_service_commands(replace(network, status=status.model_copy(update={"nodes": rejected})), []) == ()
     cut_off = status.model_copy(update={"reason": "OperatorIsolated"})
     assert out_of_service_commands(replace(network, status=cut_off), []) == ()
-
-
-@pytest.mark.parametrize("command", ["kubectl ccf open bank", "kubectl ccf open bank -n other"])
-def test_plugin_command_without_the_networks_namespace_keeps_the_context(command):
-    assert with_flags(command, "ledgers", ["--context", "prod"]) == f"{command} --context prod"

@@ -17,7 +17,9 @@ from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.display.cluster_flags import SELECTED_FLAGS
 from ccf_operator.cli.display.formatting import Format
+from ccf_operator.cli.display.status_text import with_flags_in_text
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.member.connection import parse_url
 
@@ -358,8 +360,15 @@ def _command(
 
     @functools.wraps(command)
     def run(kubeconfig: str | None, context: str | None, namespace: str | None, **arguments: Any) -> None:
-        where = first(Kubectl(kubeconfig, context, namespace), *(arguments.pop(one.name) for one in inputs))
-        asyncio.run(execute(where, arguments))
+        kubectl = Kubectl(kubeconfig, context, namespace)
+        where = first(kubectl, *(arguments.pop(one.name) for one in inputs))
+        selected = SELECTED_FLAGS.set(kubectl.flags)
+        try:
+            asyncio.run(execute(where, arguments))
+        except Failure as failure:
+            raise Failure(failure.code, with_flags_in_text(failure.why), with_flags_in_text(failure.fix)) from failure
+        finally:
+            SELECTED_FLAGS.reset(selected)
 
     added = [
         _parameter(name, annotation, default=None)

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model.command_lines import plugin_command
 
@@ -37,7 +38,7 @@ class Target:
         """Return a plugin command for the same service. `verb` can include a group, as in `prepare open`."""
         words = [*verb.split(), *([self.name] if self.name else []), *arguments]
         if self.url is None:
-            return plugin_command(*words)
+            return with_flags(plugin_command(*words))
         return shlex.join(["kubectl-ccf", *words, "--url", self.url])  # kubectl may not be installed
 
     def with_nodes(self, trust: Sequence[str] | None, remove: Sequence[str] | None = None) -> Target:

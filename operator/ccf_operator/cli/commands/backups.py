@@ -17,6 +17,7 @@ from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_c
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
@@ -214,7 +215,7 @@ async def restore(
         out.print((await kubectl.create(network)).strip())
     except KubectlFailed as error:
         raise cluster_failure(error) from error
-    adopt = plugin_command("recovery", "adopt", name)
+    adopt = with_flags(plugin_command("recovery", "adopt", name))
     out.print(f"After the operator has copied the backup to a volume, run:\n  {adopt}", soft_wrap=True)
 
 

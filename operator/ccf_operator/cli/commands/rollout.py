@@ -16,6 +16,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_fai
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.status_text import with_flags_in_text
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.model import labels
 
@@ -44,7 +45,7 @@ async def status(kubectl: Kubectl, name: NetworkName, output: Output = Format.TE
         write(json.loads(found.model_dump_json(by_alias=True, exclude_none=True)) if found is not None else {}, output)
         return
     for line in patches.describe(found):
-        console().print(line, soft_wrap=True)
+        console().print(with_flags_in_text(line), soft_wrap=True)
 
 
 @rollout.command("pause")

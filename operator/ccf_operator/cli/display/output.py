@@ -21,6 +21,7 @@ from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.terminal import console, error_console, escape_controls
 
@@ -70,9 +71,10 @@ class Commands:
     commands: tuple[tuple[str, str], ...]
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        widest = max((len(command) for command, _ in self.commands), default=0)
-        same_line = all(_INDENT + widest + 2 + len(purpose) <= options.max_width for _, purpose in self.commands)
-        for command, purpose in self.commands:
+        commands = [(with_flags(command), purpose) for command, purpose in self.commands]
+        widest = max((len(command) for command, _ in commands), default=0)
+        same_line = all(_INDENT + widest + 2 + len(purpose) <= options.max_width for _, purpose in commands)
+        for command, purpose in commands:
             line = Text(" " * _INDENT, no_wrap=True, overflow="ignore").append(command, style="command")
             if not purpose:
                 yield line

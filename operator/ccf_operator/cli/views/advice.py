@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Sequence
 
 from rich.text import Text
@@ -14,12 +13,13 @@ from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
 from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME, taint_command
 from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN
-from ccf_operator.model.command_lines import kubectl_command, plugin_command
+from ccf_operator.model.command_lines import plugin_command
 
 MEMBERS = "the members"
 ON_CALL = "an administrator"
@@ -57,27 +57,10 @@ def _adapted(text: str, network: Network, flags: Sequence[str]) -> list[Text | C
         if isinstance(part, Commands):
             [(command, note)] = part.commands
             is_template = taints and command == taint_command()
-            parts[position] = Commands(
-                taints if is_template else ((with_flags(command, network.namespace, flags), note),)
-            )
+            # The user's own flags, or their defaults, already select the network's namespace.
+            command = re.sub(rf"(kubectl ccf [^|&;]*?) -n {re.escape(network.namespace)}(?!\S)", r"\1", command)
+            parts[position] = Commands(taints if is_template else ((with_flags(command, flags), note),))
     return parts
-
-
-def with_flags(command: str, namespace: str, flags: Sequence[str]) -> str:
-    """Make a command from the status of a network in `namespace` use the cluster that the user selected."""
-    pairs = zip(flags[::2], flags[1::2], strict=True)
-    cluster = [word for pair in pairs if pair[0] != "--namespace" for word in pair]
-
-    def adapt(found: re.Match[str]) -> str:
-        if found["plugin"]:  # kubectl accepts no flags before the name of a plugin
-            return f"{found['plugin']} {shlex.join(flags)}".rstrip()
-        if found["elsewhere"]:
-            return f"{found['elsewhere']} {shlex.join(cluster)}".rstrip()
-        return found["quoted"] or f"{kubectl_command(*cluster)} "
-
-    plugin = rf"(?P<plugin>kubectl ccf [^|&;]*?) -n {re.escape(namespace)}(?!\S)"
-    elsewhere = r"(?P<elsewhere>kubectl ccf [^|&;]*[^|&; ])"
-    return re.sub(rf"(?P<quoted>'[^']*')|{plugin}|{elsewhere}|kubectl ", adapt, command)
 
 
 def out_of_service_commands(network: Network, flags: Sequence[str]) -> tuple[tuple[str, str], ...]:

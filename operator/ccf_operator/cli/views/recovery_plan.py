@@ -20,7 +20,7 @@ from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import by_number, sentence, shorten
 from ccf_operator.cli.display.output import Commands, Rows, marked, titled
-from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.cli.display.status_text import paragraphs, with_flags_in_text
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.cli.views.attempt_view import describe_progress, details
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
@@ -301,7 +301,7 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
             titled("Possible data loss", Text.assemble(("✓ ", "good"), "No committed transaction is missing."))
         )
     if current_plan.why:
-        parts.append(titled("Why", *(marked("-", shorten(line)) for line in current_plan.why)))
+        parts.append(titled("Why", *(marked("-", with_flags_in_text(shorten(line))) for line in current_plan.why)))
     if current_plan.choices:
         parts.append(titled("Your options", Commands(current_plan.choices)))
     return Group(*(line for part in parts for line in (part, "")))

@@ -6,7 +6,7 @@ import hashlib
 import json
 import os
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, ValidationError
 from pydantic.alias_generators import to_camel
@@ -16,6 +16,7 @@ from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import read_bytes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.member.durable_files import replace_file
+from ccf_operator.model.stored_formats import SAVED_KEYS, NewerFormat
 
 _AbsolutePath = Annotated[Path, AfterValidator(lambda path: path.absolute())]
 
@@ -38,7 +39,7 @@ class UserFiles(BaseModel):
 class SavedKeys(BaseModel):
     """Defines the stored format. `network` holds a context, a namespace and a name, or else a URL."""
 
-    version: Literal[1] = 1
+    version: int = SAVED_KEYS.version
     network: dict[str, str] = {}
     member: MemberFiles | None = None
     user: UserFiles | None = None
@@ -96,11 +97,14 @@ async def _update(target: Target, **changes: BaseModel) -> None:
 def _read(network: dict[str, str]) -> SavedKeys:
     if not os.path.lexists(file := _file(network)):
         return SavedKeys(network=network)
+    content = read_bytes(file, "the saved key paths")
     try:
-        return SavedKeys.model_validate_json(read_bytes(file, "the saved key paths"))
+        SAVED_KEYS.check_json(content, str(file))
+        return SavedKeys.model_validate_json(content)
+    except NewerFormat as error:
+        raise Failure(Exit.USAGE, str(error), "Until then, name your key files with options.") from error
     except ValidationError:
-        why = f"{file} is damaged, or a newer plugin wrote it."
-        raise Failure(Exit.USAGE, why, "Upgrade the plugin, or delete the file. It contains only paths.") from None
+        raise Failure(Exit.USAGE, f"{file} is damaged.", "Delete it, and save the paths again.") from None
 
 
 async def _network(target: Target) -> dict[str, str]:

@@ -21,6 +21,11 @@ _COMPLETION = ("--install-completion", "--show-completion")
 _CLUSTER_FLAGS = ("--namespace", "-n", "--context", "--kubeconfig")
 
 GROUPS = {
+    "Get started": {
+        "init": LazyCommand("new_network:init", "Write the files of a new network, ready for Git."),
+        "create": LazyCommand("new_network:create", "Create and open a development network."),
+        "call": LazyCommand("call:call", "Send a request to the application as a user."),
+    },
     "Observe": {
         "status": LazyCommand("status:status", "Show the state of a network and what to do next."),
         "check": LazyCommand("check:check", "Check whether a recovery would work in this cluster."),
@@ -33,6 +38,7 @@ GROUPS = {
     "Recover": {
         "recovery": LazyCommand("recovery:recovery", "Inspect and control disaster recovery."),
         "timeline": LazyCommand("timeline:timeline", "Show how long each step of a recovery took."),
+        "reopen": LazyCommand("reopen:reopen", "Vote for a recovered service and submit your share."),
         "submit-share": LazyCommand("members:submit_share", "Submit your recovery share."),
         "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
     },
@@ -56,7 +62,6 @@ GROUPS = {
         "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
         "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
     },
-    "Use": {"call": LazyCommand("call:call", "Send a request to the application as a user.")},
     "Back up": {
         "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
         "backups": LazyCommand("backups:backups", "List the backups in the namespace or at a storage location."),

@@ -9,6 +9,7 @@ from typing import Any
 
 _CERT = "--cert alice_cert.pem"
 _KEYS = f"{_CERT} --key alice_privk.pem"
+_IMAGE = "--image registry.example/ccf-app:7.0.24"
 _URL = "--url https://bank.example.com:8080"
 _KNOWN = "--known-service service_cert.pem"
 _CHANGES = {
@@ -28,6 +29,12 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Show the state of the network named bank": "status bank",
         "Show the options and examples of a command": "recovery approve --help",
     },
+    "init": {
+        "Generate keys for three members": f"init bank {_IMAGE} --member alice --member bob --member carol",
+        "Use a member's own keys": f"init bank {_IMAGE} --member alice=alice_cert.pem,alice_enc_pubk.pem",
+    },
+    "create": {"Create a network in the namespace dev": f"create bank -n dev --dev {_IMAGE}"},
+    "reopen": {"Complete a recovery with your saved keys": f"reopen bank {_KNOWN}"},
     "status": {
         "Show the network named bank": "status bank",
         "Watch a network in another namespace": "status bank -n prod --watch",

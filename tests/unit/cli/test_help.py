@@ -45,7 +45,7 @@ def test_no_example_belongs_to_a_missing_command():
 
 
 def test_the_help_and_the_reference_page_have_the_same_groups_and_examples(capsys):
-    groups = ["Observe", "Recover", "Govern", "Use", "Back up", "Roll out"]
+    groups = ["Get started", "Observe", "Recover", "Govern", "Back up", "Roll out"]
     assert run(["--help"]) == Exit.DONE
     assert re.findall(r"(?m)^(\w[\w ]*):$", capsys.readouterr().out) == ["Options", *groups, "Examples"]
     page = cli_reference.page()

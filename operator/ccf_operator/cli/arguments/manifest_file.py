@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import yaml
+from pydantic import ValidationError
 
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import limits
@@ -42,6 +44,19 @@ def read_objects(file: Path) -> list[dict[str, Any]]:
         items = document.get("items") if isinstance(document, dict) else None
         objects += items if isinstance(items, list) else [document]
     return [one for one in objects if isinstance(one, dict)]
+
+
+def parse_spec(raw: Any, name: str, code: Exit, fix: str) -> CCFNetworkSpec:
+    """Return the spec of the CCFNetwork `name`. Raises Failure with this code and fix if the spec is invalid."""
+    try:
+        return CCFNetworkSpec.model_validate(raw)
+    except ValidationError as error:
+        # A misspelled required field is also reported as missing, but the misspelling is what the user must find.
+        unknown = [one for one in error.errors() if one["type"] == "extra_forbidden"]
+        first = (unknown or error.errors())[0]
+        problem = "the field is unknown" if unknown else first["msg"]
+        field = ".".join(map(str, ("spec", *first["loc"])))
+        raise Failure(code, f"Cannot read {field} of CCFNetwork {name}: {problem}", fix) from error
 
 
 def _documents(text: str, name: str) -> list[Any]:

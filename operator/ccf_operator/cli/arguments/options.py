@@ -203,6 +203,9 @@ NodeLogs = Annotated[
     ),
 ]
 Out = Annotated[Path, typer.Option("--out", metavar="FILE", help="The file to write.")]
+WaitSeconds = Annotated[
+    int, typer.Option("--timeout", metavar="SECONDS", min=1, max=10**6, help="How long to wait for each step.")
+]
 Why = Annotated[str | None, typer.Option("--reason", metavar="TEXT", help="Reason to record with the decision.")]
 SkipPrompt = Annotated[bool, typer.Option("--yes", "-y", help="Submit the decision without prompting.")]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Print the object or patch without applying it.")]

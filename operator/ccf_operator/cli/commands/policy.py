@@ -6,13 +6,11 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import typer
-from pydantic import ValidationError
 
-from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.manifest_file import parse_spec, read_objects
 from ccf_operator.cli.arguments.options import on_cluster
 from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.arguments.version_option import supported_version
@@ -68,11 +66,11 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
     wanted = supported_version(ccf_version) if ccf_version is not None else None
     if filename is not None:
         name, raw = _from_manifest(filename, name)
-        spec, status = _parse(raw, name, Exit.USAGE, "Correct the manifest."), NetworkStatus()
+        spec, status = parse_spec(raw, name, Exit.USAGE, "Correct the manifest."), NetworkStatus()
     elif name is not None:
         network = await load(kubectl, name)
         # A field that this plugin does not know could change the pod, so it is an error here.
-        spec, status = _parse(network.spec, name, Exit.CLUSTER, UPGRADE), network.status
+        spec, status = parse_spec(network.spec, name, Exit.CLUSTER, UPGRADE), network.status
     else:
         raise Failure(Exit.USAGE, "No network is specified.", "Specify its name, or its manifest with --filename.")
     if not spec.is_confidential:
@@ -115,18 +113,6 @@ def _from_manifest(file: Path, name: str | None) -> tuple[str, Any]:
     names = ", ".join(one["metadata"]["name"] for one in networks)
     why = f"{source} contains {problem}. It contains these networks: {names}."
     raise Failure(Exit.USAGE, why, "Specify a name that occurs exactly once in the manifest.")
-
-
-def _parse(raw: Any, name: str, code: Exit, fix: str) -> CCFNetworkSpec:
-    try:
-        return CCFNetworkSpec.model_validate(raw)
-    except ValidationError as error:
-        # A misspelled required field is also reported as missing, but the misspelling is what the user must find.
-        unknown = [one for one in error.errors() if one["type"] == "extra_forbidden"]
-        first = (unknown or error.errors())[0]
-        problem = "the field is unknown" if unknown else first["msg"]
-        field = ".".join(map(str, ("spec", *first["loc"])))
-        raise Failure(code, f"Cannot read {field} of CCFNetwork {name}: {problem}", fix) from error
 
 
 def _warn(message: str) -> None:

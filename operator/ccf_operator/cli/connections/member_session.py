@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from rich.console import Console
 
+from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import MessageType, Request
 from ccf_operator.cli.arguments.options import ServiceOptions, SigningOptions, checked_url
 from ccf_operator.cli.arguments.repeated_options import RepeatedOptions
@@ -22,7 +23,7 @@ from ccf_operator.cli.governance import confirmation, member_actions
 from ccf_operator.cli.governance.identity import load_member
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_messages import opens_service, recheck_actions, supported_actions
-from ccf_operator.cli.governance.signing import document
+from ccf_operator.cli.governance.signing import SigningResult, document
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
 from ccf_operator.cli.sessions.session import Session
@@ -98,6 +99,23 @@ async def sign(
 ) -> None:
     """Show the message that `build` returns, prompt the member, and sign and send it with a key file."""
     member = load_member(signing.cert, signing.key)
+    done, nothing = await sign_messages(target, build, show, member, signing, service, policy, opens=opens)
+    if signing.output is not Format.TEXT:
+        write(document(target.name, member.member_id, done, nothing), signing.output)
+
+
+async def sign_messages(
+    target: Target,
+    build: member_actions.Build,
+    show: Show,
+    member: Member,
+    signing: SigningOptions,
+    service: ServiceOptions,
+    policy: PolicyCheck,
+    *,
+    opens: bool,
+) -> tuple[list[SigningResult], str]:
+    """Sign like `sign`, but return the messages that were sent, and the explanation if there were none."""
     out = message_console(signing.output)
     async with session_of(target, service, signs=True, policy=policy) as connected:
         session = await with_opening_checks(connected, policy.policy) if opens else connected
@@ -115,5 +133,4 @@ async def sign(
                     recheck_actions(await session.refreshed(), actions)
                 await require_allowed(connected, request.request, policy)
             nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
-    if signing.output is not Format.TEXT:
-        write(document(target.name, member.member_id, done, nothing), signing.output)
+    return done, nothing

@@ -1,0 +1,64 @@
+"""Waits for a network to reach a state, and shows its progress."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from rich.console import Console
+from rich.text import Text
+
+from ccf_operator.api.required_action import Actor
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model.command_lines import plugin_command
+
+POLL_SECONDS = 1.0
+
+
+def is_serving(status: NetworkStatus) -> bool:
+    """Return whether the service serves clients, and no recovery is requested or in progress."""
+    is_ready = any(one.type == "Ready" and one.status == "True" for one in status.conditions)
+    return is_ready and status.start is None and status.attempt is None
+
+
+@dataclass
+class Progress:
+    """Follows one network, and prints each state once. `timeout` is the limit of each wait, in seconds."""
+
+    kubectl: Kubectl
+    name: str
+    out: Console
+    timeout: float
+    _shown: str = ""
+
+    async def until(self, goal: str, is_reached: Callable[[NetworkStatus], bool]) -> NetworkStatus:
+        """Return the first status that reaches the goal. Raises Failure after the timeout."""
+        clock = asyncio.get_running_loop().time
+        deadline = clock() + self.timeout
+        while not is_reached(status := (await load(self.kubectl, self.name)).status):
+            self._show(status)
+            if clock() >= deadline:
+                raise Failure(
+                    Exit.NOT_NOW,
+                    f"Timed out while waiting for {goal}.",
+                    "You can run the same command again to continue. To see the cause, run: "
+                    f"{plugin_command('status', self.name)}",
+                )
+            await asyncio.sleep(POLL_SECONDS)
+        return status
+
+    def _show(self, status: NetworkStatus) -> None:
+        line = f"{status.phase.value}: {shorten(status.message) or 'Waiting for the operator.'}"
+        if line == self._shown:
+            return
+        self._shown = line
+        self.out.print(Text(line, style="dim"), soft_wrap=True)
+        if status.required_action is not None and status.required_action.actor is Actor.PERSON:
+            for part in paragraphs(status.next_step):
+                self.out.print(part, crop=False)

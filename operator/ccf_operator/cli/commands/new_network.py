@@ -1,0 +1,141 @@
+"""Implements `init`, which writes the files of a new network, and `create --dev`, which also applies and opens it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.text import Text
+
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.cli.arguments import saved_keys
+from ccf_operator.cli.arguments.key_files import ensure_encryption_key, key_directory, signing_key_paths
+from ccf_operator.cli.arguments.options import Connectivity, ServiceOptions, SigningOptions, WaitSeconds, on_cluster
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.waiting import Progress, is_serving
+from ccf_operator.cli.connections.member_session import sign
+from ccf_operator.cli.display.terminal import console, error_console
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import member_actions, proposal_messages
+from ccf_operator.cli.new_network import applying
+from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint
+from ccf_operator.cli.new_network.directory import with_generated_keys, write_directory
+from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
+from ccf_operator.cli.preflight.reads import current_namespace
+from ccf_operator.model.command_lines import kubectl_command, plugin_command
+
+NewName = Annotated[str, typer.Argument(metavar="NETWORK", help="Name of the new CCFNetwork.")]
+
+
+@on_cluster
+async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None:
+    """Write the files of a new network, ready for Git.
+
+    The directory contains the manifest, the constitution, the members' public files and a kustomization. Generated
+    private keys stay outside it, in ~/.config/kubectl-ccf/keys. The command reuses keys that are already there, never
+    replaces a file, and does not connect to the cluster.
+    """
+    requested = read_blueprint(name, kubectl.namespace, options)
+    directory, out = options.directory or Path(name), console()
+    write_directory(with_generated_keys(requested, directory), directory)
+    _show_files(out, requested, directory)
+    if not options.dev and requested.threshold == requested.shares:
+        warning = "If one member loses a key, you cannot recover the service. Use more members than the threshold."
+        error_console().print(f"warning: {warning}", style="warn", soft_wrap=True)
+    if requested.operator is not None:
+        pair, secret = signing_key_paths(key_directory(name), requested.operator.name), requested.operator_secret
+        create_secret = ("create", "secret", "tls", secret, f"--cert={pair.public}", f"--key={pair.private}")
+        _suggest(
+            out,
+            f"Add the Secret {secret} to the operator's chart value operatorMembers, and create it:",
+            kubectl_command(*create_secret, *kubectl.flags),
+        )
+    _suggest(
+        out,
+        f"Review {directory / MANIFEST}. Then check it, apply it, and see what the members must do:",
+        f"{kubectl_command('kustomize', str(directory))} | {plugin_command('check', '-f', '-', *kubectl.flags)}",
+        kubectl_command("apply", "-k", str(directory), *kubectl.flags),
+        plugin_command("status", name, *kubectl.flags),
+    )
+
+
+@on_cluster
+async def create(
+    kubectl: Kubectl,
+    name: NewName,
+    options: NetworkOptions,
+    seconds: WaitSeconds = 600,
+    connectivity: Connectivity = Route.AUTO,
+) -> None:
+    """Create and open a development network.
+
+    The command writes the same directory as 'init' and applies it. It creates the namespace if necessary, and gives the
+    operator its own member. It then signs for every member without prompting, and saves the first member's key files
+    for later commands. If it is interrupted, run it again.
+
+    --dev is required, because one computer holds all keys. For production, use 'init'.
+    """
+    requested = read_blueprint(name, kubectl.namespace, options)
+    if not options.dev or any(member.certificate for member in requested.members):
+        raise Failure(
+            Exit.USAGE,
+            "This command creates only development networks, for which it generates the keys of all members.",
+            "Add --dev, and give --member only names. For production, run: kubectl ccf init --help",
+        )
+    out = console()
+    await _apply(out, kubectl, requested, options.directory or Path(name))
+    target, keys = Target(kubectl, name), key_directory(name)
+    voters = [member.name for member in requested.members if not member.is_operator]
+    first = signing_key_paths(keys, voters[0])
+    await saved_keys.save_member(target, first.public, first.private, ensure_encryption_key(keys, voters[0]).private)
+    progress = Progress(kubectl, name, out, seconds)
+    if (await progress.until("the nodes to start", has_started)).phase is Phase.AWAITING_OPEN:
+        await _open(target, voters, ServiceOptions(connectivity=connectivity))
+    status = await progress.until("the service to open", is_serving)
+    out.print(Text.assemble(("✓ ", "good"), f"Network {name} is open with {status.ready_nodes} nodes ready."))
+    _suggest(out, "To deploy an application, run:", plugin_command("app", "deploy", name, "DIRECTORY", *kubectl.flags))
+
+
+def has_started(status: NetworkStatus) -> bool:
+    """Return whether a new service can be opened or was opened. Raises Failure if the operator needs a decision."""
+    kind = status.required_action.kind if status.required_action is not None else None
+    if kind in (ActionKind.DECIDE, ActionKind.RECREATE_NETWORK):
+        raise Failure(Exit.NOT_NOW, status.message, status.next_step)
+    return kind is ActionKind.OPEN_SERVICE or status.service.opened_at is not None
+
+
+async def _apply(out: Console, kubectl: Kubectl, requested: Blueprint, directory: Path) -> None:
+    namespace = await current_namespace(kubectl)
+    kubectl = kubectl.within(namespace)
+    await applying.refuse_other_network(kubectl, requested)
+    operators = await applying.require_operator(kubectl, namespace) if requested.operator is not None else []
+    blueprint = with_generated_keys(requested, directory)
+    await applying.refuse_other_data(kubectl, blueprint)
+    write_directory(blueprint, directory)
+    _show_files(out, requested, directory)
+    out.print(Text((await applying.apply(kubectl, blueprint, directory, operators)).strip()), soft_wrap=True)
+
+
+async def _open(target: Target, voters: Sequence[str], service: ServiceOptions) -> None:
+    pairs = [signing_key_paths(key_directory(target.label), name) for name in voters]
+    for build in (member_actions.build_ack, proposal_messages.open_service):
+        for pair in pairs:
+            signing = SigningOptions(pair.public, pair.private, yes=True)
+            await sign(target, build, lambda _, session: session.require_safe(), signing, service)
+
+
+def _show_files(out: Console, requested: Blueprint, directory: Path) -> None:
+    out.print(Text(f"The files of the network are in {directory}. They contain no private keys."), soft_wrap=True)
+    if generated := [member.name for member in requested.members if not member.certificate]:
+        where = f"The private keys of {', '.join(generated)} are in {key_directory(requested.name)}."
+        out.print(Text(f"{where} Back them up, because a recovery needs them."), soft_wrap=True)
+
+
+def _suggest(out: Console, text: str, *commands: str) -> None:
+    out.print(Text("\n  ".join((f"\n{text}", *commands))), soft_wrap=True)

@@ -1,0 +1,1 @@
+"""Prepares the files and the objects of a new network, for `init` and `create`."""

@@ -1,0 +1,160 @@
+"""Tests the directory that `init` writes, and the input that `init` and `create` refuse."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import yaml
+
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.cli.app import run
+from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
+from ccf_operator.cli.errors import Exit
+from ccf_operator.domain.spec_references import resolve
+from unit.cli.kubectl_stub import stub
+
+INIT = ["init", "bank", "--image", "registry.example/app:1"]
+CREATE = ["create", *INIT[1:], "-n", "prod"]
+
+
+@pytest.fixture(autouse=True)
+def kubectl(tmp_path, tmp_path_factory, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
+    created = stub(tmp_path_factory.mktemp("kubectl"))
+    monkeypatch.setenv("KUBECTL", created.program)
+    return created
+
+
+def files(directory="."):
+    return {path: path.read_bytes() for path in Path(directory).rglob("*") if path.is_file()}
+
+
+def written_network():
+    """Return the spec in the directory, and what the operator reads from the generated ConfigMaps."""
+    spec = CCFNetworkSpec.model_validate(yaml.safe_load(Path("bank/network.yaml").read_text())["spec"])
+    config_maps = {
+        one["name"]: {Path(file).name: Path("bank", file).read_text() for file in one["files"]}
+        for one in yaml.safe_load(Path("bank/kustomization.yaml").read_text())["configMapGenerator"]
+    }
+    return spec, resolve(spec, config_maps)
+
+
+def test_directory_has_safe_settings_and_no_private_key():
+    assert run([*INIT, "--member=a", "--member=b", "--member=c", "--operator-member"]) == Exit.DONE
+    spec, references = written_network()
+    assert references.problems == ()
+    assert (spec.recovery_threshold, spec.durability, spec.pods.host_spread) == (2, "Synchronous", "Required")
+    assert [(one.name, one.data) for one in references.members if not one.encryption_public_key] == [
+        ("operator", {"is_operator": True})
+    ]
+    assert not any(b"-----BEGIN PRIVATE" in content for content in files("bank").values())
+    assert len(list(key_directory("bank").glob("*_privk.pem"))) == 7
+
+
+def test_private_key_in_a_supplied_certificate_file_is_not_copied():
+    pair, encryption = ensure_signing_key(Path("own"), "alice"), ensure_encryption_key(Path("own"), "alice")
+    Path("both.pem").write_text(pair.private.read_text() + pair.public.read_text())
+    assert run([*INIT, "--member", f"alice=both.pem,{encryption.public}"]) == Exit.DONE
+    assert Path("bank/members/alice_cert.pem").read_text() == pair.public.read_text()
+    assert not key_directory("bank").exists()
+
+
+def test_own_constitution_keeps_its_order_even_if_names_repeat():
+    for name in ("z/resolve.js", "z/actions.js", "a/actions.js"):
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text(f"// {name}")
+    functions = ("validate(proposal)", "resolve(proposal, proposer, votes)", "apply(proposal, id)")
+    Path("main.js").write_text("".join(f"export function {one} {{}}" for one in functions))
+    assert run([*INIT, "--constitution=z", "--constitution=a/actions.js", "--constitution=main.js"]) == Exit.DONE
+    texts = [text for _, text in written_network()[1].constitution]
+    assert texts[:3] == ["// z/actions.js", "// z/resolve.js", "// a/actions.js"]
+
+
+def test_interrupted_command_continues_with_the_same_keys():
+    assert run(INIT) == Exit.DONE
+    complete = files()
+    Path("bank/members/member_cert.pem").unlink()
+    assert run(INIT) == Exit.DONE
+    assert files() == complete
+
+
+def test_existing_manifest_is_not_replaced():
+    assert run(INIT) == Exit.DONE
+    before = files()
+    assert run([*INIT, "--member=other"]) == Exit.USAGE
+    assert files() == before
+
+
+def test_production_network_does_not_reuse_default_development_keys():
+    assert run([*INIT, "--dev", "--directory=dev"]) == Exit.DONE
+    assert run([*INIT, "--operator-member"]) == Exit.DONE
+    assert len({*files("dev/members").values(), *files("bank/members").values()}) == 6
+
+
+@pytest.mark.parametrize(("members", "warns"), [("a", True), ("ab", True), ("abc", False)])
+def test_command_warns_if_a_recovery_needs_every_share(members, warns, capsys):
+    assert run([*INIT, *(f"--member={name}" for name in members)]) == Exit.DONE
+    assert ("loses a key" in capsys.readouterr().err) is warns
+
+
+@pytest.mark.parametrize("name", ["y", "1e3", "09"])
+def test_names_that_kubectl_would_not_read_as_strings_are_quoted(name):
+    assert run([*INIT, "--member", name]) == Exit.DONE
+    assert f"name: '{name}'" in Path("bank/network.yaml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "cause"),
+    [
+        (["init", "../bank", *INIT[2:]], "network name"),
+        (["init", "1bank", *INIT[2:]], "network name"),
+        ([*INIT, "-n", "Prod"], "namespace name"),
+        ([*INIT, "--image="], "spec.image"),
+        ([*INIT, "--nodes=0"], "spec.nodes"),
+        ([*INIT, "--storage-class="], "storageClassName"),
+        ([*INIT, "--recovery-threshold=2"], "the members hold 1"),
+        ([*INIT, "--member=a_cert.pem"], "NAME=CERT_FILE"),
+        ([*INIT, "--member=a="], "NAME=CERT_FILE"),
+        ([*INIT, "--member=operator", "--operator-member"], "More than one member"),
+        ([*INIT, "--member=a=a_cert.pem"], "the members hold 0"),
+        ([*INIT, "--member=a=a_privk.pem"], "private key"),
+        ([*INIT, "--member=a=a_cert.pem", "--member=b=a_cert.pem", "--member=c"], "same certificate"),
+        ([*INIT, "--constitution=."], "no .js file"),
+        ([*INIT, "--constitution=a_privk.pem"], "private key"),
+        ([*INIT, "--constitution=a_cert.pem"], "constitution cannot"),
+        ([*INIT, "--directory=."], "would contain the private keys"),
+        ([*INIT, "--directory=a_cert.pem"], "Cannot write"),
+        (CREATE, "only development networks"),
+        ([*CREATE, "--dev", "--member=a=a_cert.pem", "--member=b"], "only development networks"),
+    ],
+)
+def test_invalid_input_is_refused_before_anything_is_written(arguments, cause, capsys):
+    ensure_signing_key(Path(), "a")
+    before = files()
+    assert run(arguments) == Exit.USAGE
+    assert cause in capsys.readouterr().err
+    assert files() == before
+
+
+def test_create_writes_nothing_if_no_operator_runs(capsys):
+    assert run([*CREATE, "--dev"]) == Exit.CLUSTER
+    assert "Install the operator" in capsys.readouterr().err
+    assert files() == {}
+
+
+@pytest.mark.parametrize(
+    ("kind", "name"), [("ccfnetworks", "bank"), ("configmap", "bank-members"), ("secret", "bank-operator")]
+)
+def test_create_does_not_change_the_objects_of_another_network(kubectl, kind, name):
+    operator = {
+        "metadata": {"name": "operator", "namespace": "ccf-operator", "labels": {}},
+        "spec": {"containers": [{"name": "operator", "image": "operator"}]},
+        "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
+    }
+    kubectl.put("pods", operator)
+    kubectl.put(kind, {"metadata": {"name": name}, "data": {"other": ""}})
+    assert run([*CREATE, "--dev"]) == Exit.REFUSED
+    assert all("get" in call for call in kubectl.calls())
+    assert not Path("bank").exists()

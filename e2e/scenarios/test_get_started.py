@@ -21,7 +21,7 @@ BLOCK_SECONDS = 420
 
 
 @pytest.fixture
-def variables(environment: Environment) -> Iterator[dict[str, str]]:
+def variables(environment: Environment, tmp_path: Path) -> Iterator[dict[str, str]]:
     """Provide a reader's environment variables on a cluster without networks. Restore the operator afterwards."""
     setting = environment.setting
     if os.environ.get("CLUSTER") == "existing":
@@ -47,6 +47,7 @@ def variables(environment: Environment) -> Iterator[dict[str, str]]:
         "CCF_IMAGE": setting.image,
         "REGISTRY": registry,
         "TAG": tag,
+        "XDG_CONFIG_HOME": str(tmp_path),
     }
     install(environment)
     kubectl.delete("namespace", [NAMESPACE], "--wait=false")
@@ -59,10 +60,21 @@ def test_documented_quickstart_uninstall_and_install_commands_succeed(
     kubectl = environment.setting.kubectl.within(NAMESPACE)
     with Terminal(ROOT, variables) as terminal:
         page = Reading("get-started/quickstart.md", __file__)
-        terminal.follow(page.section("Create the network"), BLOCK_SECONDS)
-        terminal.follow(page.section("Open the service"))
-        assert "Running" in terminal.follow(page.section("Check the network"), BLOCK_SECONDS)
+        assert sum(len(block.text.splitlines()) for block in page.left) <= 7
+
+        def follow(section: str) -> str:
+            print(output := terminal.follow(page.section(section), BLOCK_SECONDS))
+            return output
+
+        create = page.left[0].text
+        assert "is open with 3/3 nodes" in follow("Create the network")
+        assert "committed" in follow("Write an entry").lower()
+        follow("Rehearse a recovery")
+        assert '{"key":"greeting","value":"hello"}' in follow("Read the entry again").replace(" ", "")
         page.finish()
+        assert kubectl.run("get", "ccf", "bank", "--output=jsonpath={.status.recoveries}") == "1"
+        kubectl.run("wait", "ccf/bank", "--for=condition=OperatorMemberUsable")
+        assert "ccfnetwork.ccf.dev/bank unchanged" in terminal.run(create)
 
     with Terminal(ROOT, variables) as terminal:
         page = Reading("get-started/uninstall.md", __file__)

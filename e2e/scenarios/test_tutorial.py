@@ -46,7 +46,6 @@ def test_tutorial_commands_recover_the_network_and_keep_the_committed_entry(term
     installed = follow("Install the operator")
     assert "submit-share" in installed
     assert "image local/ccf-operator:e2e" in installed
-    follow("Create the members")
     assert "kubectl ccf open bank" in follow("Create the network")
     assert "3/3" in follow("Open the service")
     assert "Open" in follow("Install an application")

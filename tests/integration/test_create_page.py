@@ -1,0 +1,24 @@
+"""Follows docs/get-started/create-a-network.md against a real API server."""
+
+from __future__ import annotations
+
+import json
+
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.domain.spec_references import resolve
+from pages import Reading
+from terminal import Terminal
+
+
+def test_documented_commands_apply_a_network_whose_references_resolve(personal_environment, tmp_path):
+    page = Reading("get-started/create-a-network.md", __file__)
+    variables = {"CCF_IMAGE": "registry.example/app:1", "XDG_CONFIG_HOME": str(tmp_path / "config")}
+    with Terminal(tmp_path, personal_environment | variables) as terminal:
+        for section in ("Collect the members' public files", "Write the directory", "Apply the directory"):
+            terminal.follow(page.section(section))
+        page.finish()
+        *config_maps, network = json.loads(terminal.run("kubectl get -k bank -o json"))["items"]
+    spec = CCFNetworkSpec.model_validate(network["spec"])
+    references = resolve(spec, {one["metadata"]["name"]: one["data"] for one in config_maps})
+    assert references.problems == ()
+    assert references.members[0].certificate == (tmp_path / "alice_cert.pem").read_text()

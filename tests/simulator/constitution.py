@@ -1,4 +1,4 @@
-"""Evaluates a constitution: ballots, validate, resolve, apply (CCF facts §6.3)."""
+"""Evaluates a constitution: validate, resolve, apply (CCF facts §6.3)."""
 
 from __future__ import annotations
 
@@ -19,13 +19,6 @@ _PARAMETERS = {"validate": (1, 1), "resolve": (3, 4), "apply": (2, 2)}
 def validate(tx: Tx, source: str, proposal: str, log: Callable[[str], None]) -> Any:
     """Return the result of the constitution's `validate(proposal)`. Raises ScriptError."""
     return _read_only(tx, source, log).call("validate", proposal)
-
-
-def vote(tx: Tx, ballot: str, proposal: str, proposer: str, log: Callable[[str], None]) -> bool:
-    """Evaluate a ballot. Only the exact value `true` counts as a vote in favor. Raises ScriptError."""
-    script = Script(tx, Access.GOVERNANCE_READ, log)
-    script.load(ballot)
-    return script.call("vote", proposal, proposer) is True
 
 
 def resolve(

@@ -20,7 +20,7 @@ from simulator.gov_tables import (
 )
 from simulator.gov_tables import constitution as constitution_of
 from simulator.gov_types import Call, GovError, NodeHooks, Response
-from simulator.javascript import ScriptError
+from simulator.javascript import Access, Script, ScriptError
 from simulator.kv import Tx
 
 DEFAULT_WINDOW = 100
@@ -133,8 +133,9 @@ def _resolve(
     votes: dict[str, bool] = {}
     failures: dict[str, dict[str, str]] = {}
     for member, text in sorted(info["ballots"].items()):
+        script = _load_ballot(tx, hooks, text, f"{PROPOSALS_INFO}[{proposal_id}].ballots[{member}]")
         try:
-            votes[member] = constitution.vote(tx, text, proposal, proposer, hooks.log)
+            votes[member] = script.call("vote", proposal, proposer) is True
         except ScriptError as error:
             failures[member] = {"reason": error.reason, "trace": error.trace}
     try:
@@ -156,6 +157,20 @@ def _resolve(
         except ScriptError as error:
             raise _failed("apply", error) from error
     return info
+
+
+def _load_ballot(tx: Tx, hooks: NodeHooks, ballot: str, path: str) -> Script:
+    """Raise GovError unless a ballot compiles and exports `vote`. CCF ignores an exception at its top level."""
+    script = Script(tx, Access.GOVERNANCE_READ, hooks.log)
+    try:
+        # The module imports itself first, so that its exports stay reachable after an exception.
+        script.load(f"import * as __self from '<input>'; globalThis.__module = __self; {ballot}")
+    except ScriptError as error:
+        if error.reason.startswith("SyntaxError") or "could not load module" in error.reason:
+            raise GovError(500, "InternalError", f"Failed to compile {path}") from error
+    if script.arity("vote") is None:
+        raise GovError(500, "InternalError", f"Failed to find export 'vote' in module '{path}'")
+    return script
 
 
 def _validate(tx: Tx, source: str, proposal: str, hooks: NodeHooks) -> None:

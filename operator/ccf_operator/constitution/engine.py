@@ -80,6 +80,16 @@ def parameters(source: str, found: Environment) -> dict[Function, int | None]:
     return {one: None if count < 0 else int(count) for one, count in counts.items()}
 
 
+def exported_functions(source: str) -> list[str]:
+    """Return the names of the functions that a module exports when all tables are empty. Raises Thrown."""
+    context = _evaluated(source, False, Environment({}, {}, {}, checks_constitutions=True, recovering=False))
+    names = "Object.keys(constitution).filter((name) => typeof constitution[name] === 'function')"
+    try:
+        return list(json.loads(context.eval(f"JSON.stringify({names})")))
+    except quickjs.JSException as error:
+        raise _thrown(str(error)) from None
+
+
 def untried(reason: str) -> str | None:
     """Return the name of the unsupported CCF function that caused the error message `reason`, or None for other errors.
 

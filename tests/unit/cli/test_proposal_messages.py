@@ -56,7 +56,7 @@ def session(*checks: Check):
 
 
 def proposed(*actions: messages.Action, state: str = "Open") -> Proposed:
-    return Proposed("1234" * 16, "a" * 64, state, 1, actions)
+    return Proposed("1234" * 16, "a" * 64, state, 1, actions, messages.proposal(actions, 0).payload)
 
 
 def code(failure: pytest.ExceptionInfo[Failure]) -> Exit:
@@ -156,17 +156,14 @@ def test_closed_proposals_refuse_votes_and_only_the_proposer_can_withdraw() -> N
 
 def test_the_signing_summary_lists_each_action(wording) -> None:
     actions = [gov_api.trigger_snapshot(), gov_api.remove_node("ab" * 32)]
-    proposal = proposal_messages.propose_actions(session(), actions).lines
-    _, second, _ = proposal
-    assert "abababab" in second
-    assert proposal == wording
-    what, *action_lines = proposal_messages.vote(
-        session(), proposed(*actions), "b" * 64, messages.NO, "a vote against"
-    ).lines
-    assert "12341234" in what
-    assert "aaaaaaaa" in what
-    assert [what, *action_lines] == wording
-    assert len(action_lines) == len(actions)
+    for request in (
+        proposal_messages.propose_actions(session(), actions),
+        proposal_messages.vote(session(), proposed(*actions), "b" * 64, messages.NO, "A vote against"),
+        proposal_messages.withdraw(session(), proposed(*actions), "a" * 64),
+    ):
+        shown = "".join(map(text, request.lines))
+        assert "ab" * 32 in shown
+        assert shown == wording
 
 
 def test_the_follow_up_message_depends_on_the_response() -> None:

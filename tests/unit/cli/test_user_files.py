@@ -17,6 +17,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.ccf.governance import cose, messages
+from ccf_operator.ccf.governance.messages import YES
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.manifest_file import read_objects
 from ccf_operator.cli.arguments.options import ServiceOptions
@@ -86,7 +87,6 @@ def refusal(read, *files):
 @given(saved_text(json.dumps({"actions": ACTIONS}, indent=2, ensure_ascii=False)), saved_text(MANIFEST))
 def test_any_saved_form_of_a_text_file_gives_the_same_result(saved, proposal, manifest):
     assert read_proposal(saved(proposal)) == ACTIONS
-    assert read_ballot(saved(manifest)) == MANIFEST
     [network] = read_objects(saved(manifest))
     assert network["spec"]["serviceData"] == {"since": "2024-01-01", "at": "12:30", "owner": "Zoë", "count": 3}
 
@@ -139,6 +139,12 @@ PROPOSALS = {
 @pytest.mark.parametrize("proposal", PROPOSALS.values(), ids=PROPOSALS.keys())
 def test_a_malformed_proposal_is_refused(saved, proposal, wording):
     assert refusal(read_proposal, saved(json.dumps(proposal))) == wording
+
+
+@seeded
+@given(saved_text(YES) | saved_text(json.dumps({"ballot": YES}, indent=2)))
+def test_any_saved_form_of_a_ballot_gives_the_same_script(saved, ballot):
+    assert read_ballot(saved(ballot)) == YES
 
 
 def test_a_proposed_certificate_is_serialized_again_and_custom_actions_are_kept(saved):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
@@ -26,15 +27,49 @@ _UNREADABLE = (KeyError, TypeError, AttributeError, ValueError, OverflowError, R
 
 
 def describe_action(action: Action, names: Mapping[str, str]) -> str:
-    """Describe any action as a lower-case verb phrase. `names` maps node and member IDs to their names."""
+    """Summarize any action as a lower-case verb phrase. `names` maps node and member IDs to their names."""
+    return known_description(action, names) or f"{action.get('name')} {_summarize(action.get('args') or {})}"
+
+
+def known_description(action: Action, names: Mapping[str, str]) -> str | None:
+    """Summarize an action, or return None if it has no description or its arguments are malformed."""
     name, args = str(action.get("name")), action.get("args") or {}
     if name in _FIXED_DESCRIPTIONS:
         return _FIXED_DESCRIPTIONS[name]
     try:
-        words = _DESCRIBERS[name](args, names) if name in _DESCRIBERS else None
+        return _DESCRIBERS[name](args, names) if name in _DESCRIBERS else None
     except _UNREADABLE:
-        words = None
-    return words or f"{name} {_summarize(args)}"
+        return None
+
+
+_POWERS = {
+    "(set|remove)_member": "changes who can vote or hold a recovery share",
+    "set_member_data": "sets member data, which the constitution can use to grant special rights",
+    "set_constitution": "replaces the constitution, which decides all future proposals",
+    "set_recovery_threshold": "changes how many members can decrypt the ledger together",
+    r"(add|set|remove)_(node_code|(snp|virtual)_\w+)|(set|remove)_node_join_policy": (
+        "changes which code or hardware can join the service and receive its secrets"
+    ),
+    "(set|remove)_js_app": "changes the application code, which can read and write private data",
+    "(set|remove)_(jwt_issuer|ca_cert_bundle)|set_jwt_public_signing_keys": "changes whose tokens the service accepts",
+    "(set|remove)_user|set_user_data": "changes who can use the application, or with which rights",
+    "set_(service_configuration|js_runtime_options|node_data)": "changes settings of the service or its nodes",
+}
+"""The effects of the actions that move power, by a pattern for the action's name."""
+
+
+def power_warnings(action: Action) -> list[str]:
+    """Return a sentence for each way in which an action can change who controls the service or its data."""
+    name, args = action["name"], action.get("args")
+    effects = [effect for pattern, effect in _POWERS.items() if re.fullmatch(pattern, name)]
+    if not effects and name not in _DESCRIBERS and name not in _FIXED_DESCRIPTIONS:
+        effects.append("has an action that the plugin does not know. Read the constitution to see what it does")
+    if name == ActionName.SET_MEMBER and isinstance(args, dict):
+        if args.get("member_data"):
+            effects.append(_POWERS[ActionName.SET_MEMBER_DATA])
+        if args.get("recovery_role") == "Owner":
+            effects.append("adds a recovery owner, who can recover the service and decrypt its ledger alone")
+    return [f"The proposal {effect}." for effect in effects]
 
 
 _MAX_LENGTH = 300
@@ -97,6 +132,7 @@ _DESCRIBERS: dict[str, Callable[[Mapping[str, Any], Mapping[str, str]], str]] = 
     ActionName.SET_MEMBER: lambda a, n: (
         f"add member {_member(a, n)} (or reset it to Accepted)"
         + (", with a recovery share" if a.get("encryption_pub_key") else "")
+        + (", as an owner who can recover the service alone" if a.get("recovery_role") == "Owner" else "")
     ),
     ActionName.REMOVE_MEMBER: lambda a, n: f"remove member {_member(a, n)}",
     ActionName.SET_CONSTITUTION: lambda a, n: (

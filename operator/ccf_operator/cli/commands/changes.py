@@ -33,6 +33,7 @@ from ccf_operator.cli.display.terminal import error_console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
 from ccf_operator.cli.governance.policy_check import PolicyCheck
+from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits, user_keys
@@ -65,7 +66,10 @@ class Change:
         """Build the proposal, or a vote if the same proposal is open."""
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
         action = await self.resolve(session)
-        return action if isinstance(action, str) else await proposal_messages.propose_or_vote(session, [action], member)
+        if isinstance(action, str):
+            return action
+        actions = checked_actions([action], "the proposal")
+        return await proposal_messages.propose_or_vote(session, actions, member, "the proposal that --dry-run prints")
 
 
 class Arguments(Protocol):

@@ -40,6 +40,7 @@ from ccf_operator.cli.governance import confirmation, member_actions, proposal_m
 from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature, tbs_path
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
+from ccf_operator.cli.governance.proposal_file import check_prepared
 from ccf_operator.cli.governance.signing import Then, document, follow_up
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
 
@@ -304,6 +305,7 @@ async def finish(
             f"File {file} was prepared with an attestation policy, so the plugin must verify the nodes again.",
             "Add --policy FILE.",
         )
+    check_prepared(unsigned.request, str(file))
     message, member = unsigned.sign(read_signature(signature)), unsigned.certificate.member_id
     out = message_console(output)
     node = unsigned.node if target.url is None else None
@@ -320,6 +322,8 @@ async def finish(
             session.access.require_no_hold()
         proposal_messages.recheck_actions(session, await proposal_messages.supported_actions(session, unsigned.request))
         await require_allowed(session, unsigned.request, policy, out)
+        if described := await proposal_messages.describe_prepared(session, unsigned.request, file):
+            confirmation.show_request(out, described, member)
         done = await confirmation.deliver(out, session, member, unsigned.request, message)
         following = follow_up(unsigned.then, member, done.answer.body, session.now())
     if unsigned.is_secret:
@@ -329,6 +333,8 @@ async def finish(
     left: dict[str, Any] = {}
     if following is not None:
         out.print("\nOne more signature is needed:")
+        if unsigned.then is Then.VOTE_YES:
+            out.print(f"Your vote for the proposal above, which has the ID {following.proposal_id}", soft_wrap=True)
         again = replace(unsigned, request=following, then=Then.NOTHING, requires_policy=policy.is_enabled)
         left = {"next": _save(out, target, again, second, service, policy)}
     if output is not Format.TEXT:

@@ -40,7 +40,10 @@ from ccf_operator.cli.views import governance_view
 
 ProposalId = Annotated[str, typer.Argument(metavar="PROPOSAL", help="Proposal ID, or a unique prefix of it.")]
 Choice = Annotated[
-    str, typer.Argument(metavar="yes|no|FILE", help="Your vote, or a JavaScript file that exports vote().")
+    str,
+    typer.Argument(
+        metavar="yes|no|FILE", help="Your vote, or a ballot file: JavaScript that exports vote(), or CCF's JSON form."
+    ),
 ]
 ProposalFile = Annotated[
     Path, typer.Argument(metavar="FILE", help='JSON file in the form {"actions": [{"name": ..., "args": {...}}]}.')
@@ -50,6 +53,10 @@ Days = Annotated[
     typer.Option("--days", min=1, help="Validity period in days. The default is the maximum that the service allows."),
 ]
 All = Annotated[bool, typer.Option("--all", "-a", help="Include proposals that are no longer open.")]
+Shown = Annotated[
+    str | None,
+    typer.Option("--show", metavar="PROPOSAL", help="Show only this proposal, with large values instead of digests."),
+]
 
 
 @on_service
@@ -101,11 +108,14 @@ async def open_(
 
 
 @on_service
-async def proposals(target: Target, service: ServiceOptions, every: All = False, output: Output = Format.TEXT) -> None:
+async def proposals(
+    target: Target, service: ServiceOptions, every: All = False, show: Shown = None, output: Output = Format.TEXT
+) -> None:
     """List open proposals with their actions and votes."""
     async with session_of(target, service) as session:
         session.require_safe()
-        governance = await governance_view.read_governance(session, *([] if every else [VotingState.OPEN]))
+        states = [] if every or show is not None else [VotingState.OPEN]
+        governance = await governance_view.read_governance(session, *states, prefix=show)
     if output is not Format.TEXT:
         write([one.document(governance.people) for one in governance.ballots], output)
         return
@@ -113,7 +123,7 @@ async def proposals(target: Target, service: ServiceOptions, every: All = False,
     if not governance.ballots:
         out.print("No open proposals found." if not every else "No proposals found.")
     for one in governance.ballots:
-        print_sections(out, governance_view.proposal_section(one, governance.people, session))
+        print_sections(out, governance_view.proposal_section(one, governance.people, session, full=show is not None))
 
 
 @on_service

@@ -39,7 +39,7 @@ def show_service_summary(out: Console, session: Session) -> None:
 
 def show_request(out: Console, signing: SigningRequest, member: str) -> None:
     """Describe the messages that the member is about to sign."""
-    lines = [marked("-", line) for line in signing.lines]
+    lines = [marked("-", line) if isinstance(line, str) else line for line in signing.lines]
     print_sections(out, titled(signing.title, *lines, Text(f"Signer: member {member[:8]}…", style="dim")))
 
 

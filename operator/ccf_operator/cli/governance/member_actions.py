@@ -13,6 +13,7 @@ from typing import Any
 from ccf_operator.ccf.governance import messages
 from ccf_operator.ccf.governance.actions import since_yesterday
 from ccf_operator.ccf.states import MemberStatus
+from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.identity import load_encryption_key, read_share
@@ -36,22 +37,22 @@ async def build_ack(session: Session, member: str) -> SigningRequest | str:
 
 def build_proposal(file: Path) -> Build:
     """Return a builder that proposes the actions in a file. Raises Failure if the file is invalid."""
-    return build_actions(read_proposal(file))
+    return build_actions(read_proposal(file), name_of(file))
 
 
-def build_actions(actions: Sequence[Mapping[str, Any]]) -> Build:
-    """Return a builder that proposes the actions. Raises Failure if they are invalid."""
+def build_actions(actions: Sequence[Mapping[str, Any]], source: str = "the files that you specified") -> Build:
+    """Return a builder that proposes the actions, which come from `source`. Raises Failure if they are invalid."""
     checked = checked_actions(actions, "the proposal")
 
     async def build(session: Session, member: str) -> SigningRequest | str:
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
-        return proposal_messages.propose_actions(session, checked)
+        return proposal_messages.propose_actions(session, checked, source)
 
     return build
 
 
 def build_vote(proposal_id: str, choice: str) -> Build:
-    """Return a builder for a ballot. `choice` is `yes`, `no` or a JavaScript file.
+    """Return a builder for a ballot. `choice` is `yes`, `no` or a ballot file.
 
     Raises Failure if the file is invalid.
     """

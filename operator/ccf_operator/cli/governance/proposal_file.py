@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from ccf_operator.ccf.governance.actions import ActionName
-from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.ccf.governance.messages import YES, Action, MessageType, Request
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits, user_keys
-from ccf_operator.inputs.user_text import parse_json
+from ccf_operator.inputs.user_text import decode_text, parse_json
 
 _SHAPE = 'Write JSON in this form: {"actions": [{"name": "...", "args": {...}}]}'
+_BALLOT_SHAPE = f'Write a JavaScript module that exports vote(), or JSON in this form: {{"ballot": "{YES}"}}'
 _STANDARD_ACTIONS = frozenset({*ActionName, "set_user"})
 """Actions whose arguments are an object. An action of a custom constitution can take any JSON value."""
 
@@ -25,9 +28,12 @@ def read_proposal(file: Path) -> list[Action]:
     text = read_text(file, "the proposal", limits.PROPOSAL, "Provide the path of a JSON file with the actions")
     _refuse_private_key(text, name)
     with refusing_bad_input():
-        proposal = parse_json(text, name)
-        if not isinstance(proposal, dict) or not isinstance(proposal.get("actions"), list):
-            raise Failure(Exit.USAGE, f'{name} is not a proposal: it has no list named "actions"', _SHAPE)
+        return _actions_in(parse_json(text, name), name)
+
+
+def _actions_in(proposal: Any, name: str) -> list[Action]:
+    if not isinstance(proposal, dict) or not isinstance(proposal.get("actions"), list):
+        raise Failure(Exit.USAGE, f'{name} is not a proposal: it has no list named "actions"', _SHAPE)
     return checked_actions(proposal["actions"], name)
 
 
@@ -39,11 +45,45 @@ def checked_actions(actions: Sequence[Any], name: str) -> list[Action]:
 
 
 def read_ballot(file: Path) -> str:
-    """Return the JavaScript in a ballot file. Raises Failure if the file is invalid."""
+    """Return the JavaScript in a ballot file, which is a module or CCF's JSON. Raises Failure if it is invalid."""
     fix = "Specify yes, no, or the path of a JavaScript file that exports vote()"
     text = read_text(file, "the ballot", limits.PROPOSAL, fix)
-    _refuse_private_key(text, name_of(file))
-    return text
+    name = name_of(file)
+    if not re.match(r'\s*\{\s*"', text):
+        return _script_in({"ballot": text}, name)
+    # The ballots in CCF's documentation continue on a new line after each \n, which JSON does not allow.
+    with refusing_bad_input():
+        return _script_in(parse_json(text.replace("\\n\n", "\\n"), name), name)
+
+
+def check_prepared(request: Request, name: str) -> None:
+    """Raise Failure if a prepared proposal or ballot is invalid. An older plugin may have prepared it unchecked."""
+    check = {MessageType.PROPOSAL: _actions_in, MessageType.BALLOT: _script_in}.get(request.type)
+    if check is not None:
+        with refusing_bad_input():
+            check(parse_json(decode_text(request.payload, name), name), name)
+
+
+def _script_in(ballot: Any, name: str) -> str:
+    if not isinstance(ballot, dict) or not isinstance(script := ballot.get("ballot"), str):
+        raise Failure(Exit.USAGE, f'{name} is not a ballot: it has no string named "ballot"', _BALLOT_SHAPE)
+    _refuse_private_key(script, name)
+    _require_exports(script, ["vote"], f"The ballot in {name}", _BALLOT_SHAPE)
+    return script
+
+
+def _require_exports(script: str, functions: Sequence[str], subject: str, fix: str) -> None:
+    try:
+        exported = engine.exported_functions(script)
+    except ValueError:
+        raise Failure(Exit.USAGE, f"{subject} contains a NUL character or invalid Unicode", fix) from None
+    except engine.Thrown as error:
+        if "ccf." in script and (str(error).startswith("TypeError") or engine.untried(str(error))):
+            return  # the module compiles, but loading it may need the service's tables or functions
+        raise Failure(Exit.USAGE, f"{subject} cannot be loaded as JavaScript: {error}", fix) from None
+    for function in functions:
+        if function not in exported:
+            raise Failure(Exit.USAGE, f"{subject} does not export a function named {function}", fix)
 
 
 def _refuse_private_key(text: str, name: str) -> None:
@@ -61,6 +101,9 @@ def _action(action: Any, place: str, name: str) -> Action:
     args = action.get("args")
     if args and not isinstance(args, dict) and action["name"] in _STANDARD_ACTIONS:
         raise Failure(Exit.USAGE, f"{place}.args in {name} is not an object", _SHAPE)
+    if args and action["name"] == ActionName.SET_CONSTITUTION and isinstance(args.get("constitution"), str):
+        fix = "Provide the JavaScript of all the constitution's files, joined into one string"
+        _require_exports(args["constitution"], list(engine.Function), f"{place}.args.constitution in {name}", fix)
     if not args or action["name"] not in (ActionName.SET_MEMBER, "set_user"):
         return action
     args = dict(args)

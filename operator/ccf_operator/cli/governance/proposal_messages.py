@@ -7,11 +7,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterable, Sequence
+import re
+import shlex
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
+
+from rich.console import RenderableType
 
 from ccf_operator.ccf.governance import gov_api, messages
-from ccf_operator.ccf.governance.action_descriptions import describe_actions
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, MessageType, Request
@@ -20,8 +24,10 @@ from ccf_operator.ccf.governance.state import MemberState, ProposalRow
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
 from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
+from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.proposal_check import opening_problem
+from ccf_operator.cli.governance.proposal_review import review_ballot, review_proposal
 from ccf_operator.cli.governance.signing import SigningRequest, Then
 from ccf_operator.cli.sessions.member_checks import require_known_share
 from ccf_operator.cli.sessions.session import Session
@@ -29,6 +35,9 @@ from ccf_operator.member.responses import parse_encrypted_share
 from ccf_operator.model.plurals import counted
 
 _TITLE = "You are about to sign"
+_CERTIFICATES = "the output of the 'cert' command"
+_AGAINST = re.compile(r"\s*export\s+function\s+vote\s*\([\w\s,]*\)\s*\{\s*return false;?\s*\}\s*", re.ASCII)
+"""Matches a ballot that only returns false. CCF's tools differ in spacing and in the names of the parameters."""
 
 
 @dataclass(frozen=True)
@@ -40,6 +49,13 @@ class Proposed:
     state: str
     ballots: int
     actions: tuple[Action, ...]
+    content: bytes
+    """The JSON that the proposer signed. It can have other fields than the actions."""
+
+    def review(self, session: Session, names: Mapping[str, str], *, full: bool = False) -> list[RenderableType]:
+        """Render the actions with their arguments and warnings."""
+        command = session.access.command("proposals", "--show", self.proposal_id)
+        return review_proposal(self.content, names, Commands(((command, ""),)), full=full)
 
 
 async def proposals(session: Session) -> list[Proposed]:
@@ -61,8 +77,18 @@ async def proposal(session: Session, proposal_id: str) -> Proposed:
 
 
 async def _proposed(session: Session, one: ProposalRow) -> Proposed:
-    actions = await session.read(f"/gov/members/proposals/{one.proposal_id}/actions", parse_actions)
-    return Proposed(one.proposal_id, one.proposer_id, one.state, one.ballots, actions)
+    path = f"/gov/members/proposals/{one.proposal_id}/actions"
+    with session.explaining_errors():
+        answer = await session.client.read(path)
+    try:
+        actions = parse_actions(answer.body)
+    except Unreadable as error:
+        raise Failure(
+            Exit.REFUSED,
+            f"The plugin cannot parse the actions of proposal {one.proposal_id}: {error}",
+            f"Ask member {one.proposer_id[:8]}… to withdraw it with the tool that submitted it.",
+        ) from error
+    return Proposed(one.proposal_id, one.proposer_id, one.state, one.ballots, actions, answer.content)
 
 
 async def require_member(session: Session, member: str, *states: str) -> MemberState:
@@ -114,7 +140,9 @@ async def open_service(session: Session, member: str) -> SigningRequest | str:
     return await propose_or_vote(session, [await _opening(session)], member)
 
 
-async def propose_or_vote(session: Session, actions: Sequence[Action], member: str) -> SigningRequest | str:
+async def propose_or_vote(
+    session: Session, actions: Sequence[Action], member: str, source: str = _CERTIFICATES
+) -> SigningRequest | str:
     """Build a vote for an open proposal with the same actions, or a new proposal if there is none.
 
     Return a message if the member has already voted. Submitting the same actions again would create a second proposal.
@@ -125,7 +153,7 @@ async def propose_or_vote(session: Session, actions: Sequence[Action], member: s
             if await session.find(f"/gov/members/proposals/{one.proposal_id}/ballots/{member}") is not None:
                 return f"You have already voted on proposal {one.proposal_id[:8]}…. It is waiting for other members."
             return vote(session, one, member, messages.YES, "A vote for")
-    return propose_actions(session, actions)
+    return propose_actions(session, actions, source)
 
 
 def renewal(session: Session, days: int | None) -> list[Action]:
@@ -164,8 +192,11 @@ async def _opening(session: Session) -> Action:
     return action
 
 
-def propose_actions(session: Session, actions: Sequence[Action]) -> SigningRequest:
-    """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node."""
+def propose_actions(session: Session, actions: Sequence[Action], source: str = _CERTIFICATES) -> SigningRequest:
+    """Build a proposal and a vote for it. Raises Failure if it would open a fork or trust a foreign node.
+
+    `source` is where the member can read large values. The default suits a proposal to open the service.
+    """
     _check_preconditions(session, actions)
     if problem := session.access.proposal_problem(actions, session.expected, session.known):
         right = (
@@ -173,15 +204,15 @@ def propose_actions(session: Session, actions: Sequence[Action]) -> SigningReque
             f"  {session.access.command('open')}\n  {session.access.command('trust')}"
         )
         raise Failure(Exit.UNSAFE, problem, right)
-    first, *others = describe_actions(actions, session.access.node_names) or ["do nothing"]
+    request = messages.proposal(actions, session.now())
     return SigningRequest(
         _TITLE,
         (
-            f"A proposal to {first}",
-            *(f"In the same proposal: {line}" for line in others),
+            f"A proposal with {counted(len(actions), 'action')}:",
+            *review_proposal(request.payload, session.access.node_names, source),
             "Your vote for the proposal, if it is still open after you submit it",
         ),
-        messages.proposal(actions, session.now()),
+        request,
         Then.VOTE_YES,
     )
 
@@ -201,19 +232,37 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
             f"Proposal {one.proposal_id[:8]}… is {one.state}, so it accepts no more ballots.",
             f"To list the open proposals, run: {session.access.command('proposals')}",
         )
-    if source != messages.NO:
+    if not _AGAINST.fullmatch(source):
         _check_preconditions(session, one.actions)
     problem = session.access.proposal_problem(one.actions, session.expected, session.known)
-    if problem and source != messages.NO:
+    if problem and not _AGAINST.fullmatch(source):
         raise Failure(
             Exit.UNSAFE,
             f"Proposal {one.proposal_id[:8]}… is unsafe. {problem}",
             "Do not vote for it. Warn the other members.",
         )
     proposer = session.access.node_names.get(one.proposer, f"member {one.proposer[:8]}…")
-    which = f"proposal {one.proposal_id[:8]}… from {proposer} ({counted(one.ballots, 'ballot')} so far)"
-    lines = (f"{words} {which}, which has these actions:", *describe_actions(one.actions, session.access.node_names))
+    which = f"proposal {one.proposal_id} from {proposer} ({counted(one.ballots, 'ballot')} so far)"
+    script = [] if source in (messages.YES, messages.NO) else review_ballot(source, "your ballot file")
+    lines = (*script, f"{words} {which}, which has these actions:", *one.review(session, session.access.node_names))
     return SigningRequest(_TITLE, lines, messages.ballot(member, one.proposal_id, source, session.now()))
+
+
+async def describe_prepared(session: Session, request: Request, file: Path) -> SigningRequest | None:
+    """Describe the proposal, ballot or withdrawal in a prepared file. Return None for other messages."""
+    names = session.access.node_names
+    source = Commands(((f"jq '.payload | @base64d | fromjson' {shlex.quote(str(file))}", ""),))
+    lines: list[RenderableType] = []
+    if request.type is MessageType.PROPOSAL:
+        lines += ["A proposal with these actions:", *review_proposal(request.payload, names, source)]
+    if request.type is MessageType.BALLOT:
+        lines += review_ballot(json.loads(request.payload)["ballot"], source)
+    if request.proposal_id is not None:
+        lines.append(f"Your {request.type} for proposal {request.proposal_id}")
+        for one in await proposals(session):
+            if one.proposal_id == request.proposal_id:
+                lines += one.review(session, names)
+    return SigningRequest("You are sending", tuple(lines), request) if lines else None
 
 
 async def supported_actions(session: Session, request: Request) -> Sequence[Action]:
@@ -235,7 +284,7 @@ def opens_service(actions: Iterable[Action]) -> bool:
 
 def is_vote_against(request: Request) -> bool:
     """Return whether a message is the plain ballot against a proposal. Any other ballot could be in favor."""
-    return request.type is MessageType.BALLOT and json.loads(request.payload)["ballot"] == messages.NO
+    return request.type is MessageType.BALLOT and bool(_AGAINST.fullmatch(json.loads(request.payload)["ballot"]))
 
 
 def recheck_actions(session: Session, actions: Sequence[Action]) -> None:
@@ -268,8 +317,8 @@ def withdraw(session: Session, one: Proposed, member: str) -> SigningRequest:
             f"To vote against it, run: {session.access.command('vote', one.proposal_id[:8], 'no')}",
         )
     lines = (
-        "The withdrawal of your proposal, which has these actions:",
-        *describe_actions(one.actions, session.access.node_names),
+        f"The withdrawal of your proposal {one.proposal_id}, which has these actions:",
+        *one.review(session, session.access.node_names),
     )
     return SigningRequest(_TITLE, lines, messages.withdrawal(one.proposal_id, session.now()))
 

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
+from rich.console import RenderableType
+
 from ccf_operator.ccf.governance import messages
 from ccf_operator.ccf.governance.gov_api import Answer
 from ccf_operator.ccf.governance.messages import MessageType, Request
@@ -29,7 +31,7 @@ class SigningRequest:
     """Holds the first message that a member is about to sign, its follow-up, and lines that describe both."""
 
     title: str
-    lines: tuple[str, ...]
+    lines: tuple[RenderableType, ...]
     request: Request
     then: Then = Then.NOTHING
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -33,6 +34,7 @@ class Ballots:
 
     def document(self, people: Sequence[ConsortiumMember]) -> dict[str, Any]:
         """Return the proposal for JSON or YAML output."""
+        others = {key: value for key, value in json.loads(self.proposal.content).items() if key != "actions"}
         return {
             "proposalId": self.proposal.proposal_id,
             "proposerId": self.proposal.proposer,
@@ -40,6 +42,7 @@ class Ballots:
             "actions": list(self.proposal.actions),
             "voted": list(self.voted),
             "missing": [person.member_id for person in self.missing(people)],
+            **({"otherFields": others} if others else {}),
         }
 
     def missing(self, people: Sequence[ConsortiumMember]) -> list[ConsortiumMember]:
@@ -62,16 +65,18 @@ class Governance:
     problem: str = ""
 
 
-async def read_governance(session: Session, *states: str) -> Governance:
+async def read_governance(session: Session, *states: str, prefix: str | None = None) -> Governance:
     """Read the members and the proposals in the given states, or in any state if none is given.
 
-    Raises Failure if the node cannot be queried.
+    `prefix` selects one proposal by its ID. Raises Failure if it does not, or if the node cannot be queried.
     """
     people, (_, threshold), proposals = await asyncio.gather(
         consortium.members(session),
         session.read("/gov/service/info", parse_service_info),
         proposal_messages.proposals(session),
     )
+    if prefix is not None:
+        proposals = [await proposal_messages.proposal(session, prefix)]
     wanted = [one for one in proposals if not states or one.state in states]
     voted = await asyncio.gather(*(consortium.voters(session, one.proposal_id, people) for one in wanted))
     ballots = tuple(Ballots(one, tuple(ids)) for one, ids in zip(wanted, voted, strict=True))
@@ -86,11 +91,13 @@ async def read_ballots(session: Session) -> Governance:
         return Governance(problem=failure.why)
 
 
-def proposal_section(ballots: Ballots, people: Sequence[ConsortiumMember], session: Session) -> RenderableType:
-    """Render one proposal with its actions, its proposer and its votes."""
+def proposal_section(
+    ballots: Ballots, people: Sequence[ConsortiumMember], session: Session, *, full: bool = False
+) -> RenderableType:
+    """Render one proposal with its actions, its proposer and its votes. `full` includes large values."""
     one = ballots.proposal
     known = {person.member_id: person.name for person in people} | dict(session.access.node_names)
-    lines: list[RenderableType] = [marked("-", line) for line in describe_actions(one.actions, known)]
+    lines = one.review(session, known, full=full)
     if problem := session.access.proposal_problem(one.actions, session.expected, session.known):
         lines.append(marked("✗", Text(problem, style="bad"), "bad"))
     state = [
@@ -143,6 +150,7 @@ def _proposal_lines(identity: str, actions: Sequence[str], voted: str, missing: 
     return [
         marked(f"Proposal {identity[:8]}…", "; ".join(actions), "ask"),
         Text.assemble(("  Voted: ", "dim"), voted or "none", ("  Not voted: ", "dim"), missing or "none"),
+        Text("  This is a summary. The 'proposals' command shows every argument.", style="dim"),
     ]
 
 

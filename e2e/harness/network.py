@@ -282,6 +282,8 @@ class Network:
 
     def interface(self, pod: str | None = None, certificate: str | None = None) -> NodeInterface:
         """The client interface of a node: by default, one that serves, under the published certificate."""
+        if pod is None and "redirections" in self.spec.get("clientInterface", {}):  # only the primary accepts writes
+            pod = min(self.kubectl.names("pods", f"ccf.dev/network={self.name},ccf.dev/governance"), default=None)
         chosen = pod or (self.serving() or self.trusted())[0]
         host = f"{chosen}.{self.name}-nodes.{self.kubectl.namespace}.svc.{self.setting.cluster_domain}"
         known = certificate or self.identity()["service_cert.pem"]

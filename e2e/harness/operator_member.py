@@ -19,8 +19,8 @@ SECRET = "bank-operator"
 def governed(network: NewNetwork, environment: Environment) -> NewNetwork:
     """A factory for open networks with an operator member and a background writer."""
 
-    def make(nodes: int = 3) -> Network:
-        bank = network(nodes=nodes, spec={"pods": {"hostSpread": "Preferred"}})
+    def make(nodes: int = 3, **spec: object) -> Network:
+        bank = network(nodes=nodes, spec={"pods": {"hostSpread": "Preferred"}, **spec})
         add_operator_member(bank, environment)
         bank.open_with_writer()
         bank.kubectl.run(

@@ -9,17 +9,21 @@ import pytest
 from e2e.harness.consortium import retry
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
+from e2e.harness.primary_service import lag_after
 from e2e.harness.waiting import eventually
 from required_actions import required
 
 
 @pytest.mark.extended
-def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered_service(governed: NewNetwork) -> None:
-    bank = governed()
-    victim = next(name for name in bank.trusted() if name != bank.primary())
+def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered_service(
+    governed: NewNetwork, measured
+) -> None:
+    """The nodes redirect writes, so members and clients depend on the Services that follow the primary."""
+    bank = governed(clientInterface={"redirections": {}})
+    victim = bank.primary()
     asked: list[str] = []
 
-    bank.kill(victim)
+    measured("lag of the primary Service after a crash", lag_after(bank, bank.kill))
 
     def is_replaced() -> dict[str, Any] | None:
         status = bank.status()
@@ -50,4 +54,16 @@ def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered
     retry("the members vote", lambda: bank.consortium.vote(interface, proposal["id"]))
     retry("the members submit shares", lambda: bank.consortium.submit_shares(interface))
     bank.wait_for_recovered()
+
+    faults = bank.setting.faults
+
+    def isolate(node: str) -> None:
+        faults.partition(bank.kubectl, [node], [other for other in bank.trusted() if other != node])
+
+    measured("lag of the primary Service after a partition", lag_after(bank, isolate))
+    faults.heal_partitions()
+    bank.wait_for("the deposed primary follows", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
+    measured(
+        "lag of the primary Service after a freeze", lag_after(bank, lambda node: faults.freeze(bank.kubectl, node))
+    )
     bank.check_nothing_is_missing()

@@ -43,6 +43,14 @@ def is_write(tx: Tx, request: Request) -> bool:
     return needed == "always" or (needed == "sometimes" and writes)
 
 
+def redirection_strategy(tx: Tx, request: Request) -> str:
+    """Return the endpoint's strategy. The default is "to_primary", even for an endpoint that only reads."""
+    try:
+        return str(_find(tx, request).properties.get("redirection_strategy", "to_primary"))
+    except GovError:
+        return "none"
+
+
 def handle(tx: Tx, request: Request, hooks: NodeHooks) -> Response:
     """Answer a request under /app/ with the installed bundle, or with 404 ResourceNotFound if no endpoint matches.
 

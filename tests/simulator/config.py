@@ -48,7 +48,7 @@ class Interface:
     authority: Literal["Node", "Service", "Unsecured"]
     raw: Mapping[str, Any]  # The entry as written in the file. The node publishes it to other nodes.
     accepted_endpoints: tuple[str, ...] | None
-    redirects_to_primary: bool
+    redirections: Mapping[str, Any] | None
     max_body: int
     max_sessions_soft: int
     max_sessions_hard: int
@@ -255,7 +255,7 @@ def _interface(name: str, raw: Mapping[str, Any]) -> Interface:
         authority=authority,
         raw=raw,
         accepted_endpoints=None if endpoints is None else tuple(endpoints),
-        redirects_to_primary="to_primary" in raw.get("redirections", {}),
+        redirections=raw.get("redirections"),
         max_body=size(http.get("max_body_size", "1MB")),
         max_sessions_soft=raw.get("max_open_sessions_soft", 1000),
         max_sessions_hard=raw.get("max_open_sessions_hard", 1010),

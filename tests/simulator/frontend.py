@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Protocol
 
-from simulator import app, gov_types, governance, node_api, node_call
+from simulator import app, gov_types, governance, node_api, node_call, nodes_table
 from simulator.config import Interface
 from simulator.http1 import Request, Response
 from simulator.kv import Tx, TxID
@@ -74,7 +75,7 @@ async def answer_forwarded(node: Host, interface: Interface, request: Request) -
     """Answer a request that a backup has forwarded to this node."""
     if not node.can_write():
         return _unknown_primary()
-    return await _answer(node, interface, request, lambda: None)
+    return await _answer(node, replace(interface, redirections=None), request, lambda: None)
 
 
 async def _answer(
@@ -101,7 +102,11 @@ async def _answer(
         return Response.error(404, "ResourceNotFound", f"Unknown path: {path}.")
     if build.has(Behaviour.BACKUPS_PUSH_BACK) and node.at_capacity():
         return _too_many_pending()
-    if writes and not node.can_write():
+    if interface.redirections is not None and path.startswith("/app/"):
+        strategy = app.redirection_strategy(tx, asked)
+        if strategy == ("to_backup" if node.can_write() else "to_primary"):
+            return _redirect(node, interface, request, strategy)
+    elif writes and not node.can_write():
         return await _route_to_primary(node, interface, request)
     if writes and node.at_capacity():
         return _too_many_pending()
@@ -159,15 +164,25 @@ def _closed_frontend_error(node: Host, path: str) -> Response | None:
 
 
 async def _route_to_primary(node: Host, interface: Interface, request: Request) -> Response:
+    if interface.redirections is not None:
+        return _redirect(node, interface, request, "to_primary")
     primary = None if node.consensus is None else node.consensus.primary_id
-    if interface.redirects_to_primary:
-        address = None if primary is None else node_call.interface_of(node.store.begin(), primary, interface.name)
-        if address is None:
-            return Response.error(503, "PrimaryNotFound", "Request should be redirected to unknown primary.")
-        return Response(307, b"", {"location": f"https://{address}{request.target}"})
     if primary is None or primary == node.node_id:
         return _unknown_primary()
     return await node.forward(request, interface)
+
+
+def _redirect(node: Host, interface: Interface, request: Request, strategy: str) -> Response:
+    """Redirect a request. A missing resolver selects the primary, even for the strategy "to_backup"."""
+    target = (interface.redirections or {}).get(strategy, {}).get("target", {})
+    tx, primary = node.store.begin(), None if node.consensus is None else node.consensus.primary_id
+    backups = (one for one, row in nodes_table.rows(tx).items() if row["status"] == "Trusted" and one != primary)
+    chosen = next(backups, None) if target.get("role") == "backup" else primary
+    address = target.get("address") or (chosen and node_call.interface_of(tx, chosen, interface.name))
+    if not address:
+        code = "PrimaryNotFound" if strategy == "to_primary" else "BackupNotFound"
+        return Response.error(503, code, "Request should be redirected to an unknown node.")
+    return Response(307, b"", {"location": f"https://{address}{request.target}"})
 
 
 def _too_many_pending() -> Response:

@@ -13,7 +13,7 @@ from ccf_operator.member import reading
 from ccf_operator.member.agent_state import State
 from ccf_operator.member.connection import Connection, connect
 from ccf_operator.member.errors import AccessError, Lagging, RolledBack, Unreachable, Untrusted
-from ccf_operator.member.records import Identity
+from ccf_operator.member.records import AWAITING_MEMBERS, Identity
 from ccf_operator.model.text import printable_line
 
 _PROBLEMS = {Unreachable: Problem.UNREACHABLE, Untrusted: Problem.UNTRUSTED, RolledBack: Problem.ROLLED_BACK}
@@ -28,6 +28,8 @@ async def observe(
         connection, failure = None, None
         try:
             connection = await stack.enter_async_context(connect(url))
+            if connection.summary.status in AWAITING_MEMBERS:
+                await reading.prefer_primary(connection)
         except AccessError as error:
             failure = error
         summary = connection.summary if connection else None

@@ -22,12 +22,12 @@ from ccf_operator.ccf.governance.gov_api import AnswerRejected, GovernanceClient
 from ccf_operator.ccf.governance.reader import read_proposal, read_service_info
 from ccf_operator.ccf.governance.state import ProposalRow, ProposalState
 from ccf_operator.ccf.pinned_tls import open_proven
-from ccf_operator.ccf.response_parsing import Unreadable, parse_nodes
+from ccf_operator.ccf.response_parsing import Unreadable, parse_network, parse_nodes
 from ccf_operator.ccf.states import NodeStatus, ServiceState, TransactionStatus
 from ccf_operator.inputs import limits
 from ccf_operator.member import responses
 from ccf_operator.member.connection import Connection, parse_url
-from ccf_operator.member.errors import Incomplete, Lagging, RolledBack, Unreachable, Untrusted
+from ccf_operator.member.errors import AccessError, Incomplete, Lagging, RolledBack, Unreachable, Untrusted
 from ccf_operator.member.governance_checks import share_digest
 from ccf_operator.member.receipts import latest_receipt
 from ccf_operator.member.records import Governance, Identity, ServiceView, Summary, Witnessed
@@ -44,6 +44,22 @@ PROBE_TIMEOUT = 3.0
 READ_ATTEMPTS = 4
 HANDSHAKES = 6
 """How many connections `is_answering` makes, because an address can lead to the nodes of several services."""
+
+
+async def prefer_primary(connection: Connection) -> None:
+    """Move a new connection from a backup that redirects writes to the primary, if the same address leads there too.
+
+    Call this before any check, so that the node that is checked is the node that receives the message. If it fails, the
+    connection stays with the backup, which can still be read.
+    """
+    with suppress(AccessError):
+        async with _errors(connection):
+            if responses.parse_has_redirections(await connection.client.get("/node/network/nodes/self")):
+                primary = parse_network(await connection.client.get("/node/network")).primary_id
+                if primary is not None and primary != connection.node_id:
+                    connection.admit_only({primary})
+                    await _read_summary(connection)
+    connection.admit_only({connection.summary.node_id})
 
 
 async def read_view(connection: Connection, ask: Iterable[TxID] = (), member_id: str | None = None) -> ServiceView:

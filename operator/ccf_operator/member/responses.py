@@ -31,6 +31,21 @@ def parse_summary(body: object, node_id: str) -> Summary:
     return Summary(identity, node_id, network.service_status, network.recovery_count, network.create_tx_id)
 
 
+@dataclass(frozen=True)
+class _Interface:
+    redirections: object = None
+
+
+@dataclass(frozen=True)
+class _OwnRow:
+    rpc_interfaces: dict[str, _Interface]
+
+
+def parse_has_redirections(body: object) -> bool:
+    """Return whether any interface in `GET /node/network/nodes/self` redirects writes."""
+    return any(one.redirections is not None for one in parse(_OwnRow, body).rpc_interfaces.values())
+
+
 def parse_previous(body: object) -> Identity:
     """Parse `GET /node/service/previous_identity`."""
     return _identity(*parse_previous_identity(body))

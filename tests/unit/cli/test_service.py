@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.api.attempt_status import Winner
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.cli.connections.cluster_access import choose_node
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.service import Check, ServiceFinding, check, expected_service
 from unit.cli import phases
@@ -188,3 +189,14 @@ def test_members_see_the_approved_data_loss(wording) -> None:
     assert loss
     assert all(one in message for one, message in zip(loss, found, strict=True))
     assert found == wording
+
+
+def test_the_primary_of_the_recovered_service_is_preferred_to_a_deposed_winner() -> None:
+    observed = observe(phases.awaiting_members())
+    winner = winner_of(observed)
+    name, joiner = next(one for one in observed.node_answers.items() if one[0] != winner)
+    deposed = forged(observed, primary_id=joiner.node_id)
+    fork = forged(observed, primary_id=joiner.node_id, service_key="f" * 64)
+    for reported, expected in ((deposed, name), (fork, winner)):
+        answers = {winner: deposed, name: replace(joiner, network=reported.network)}
+        assert choose_node(observed.network, answers, None).name == expected

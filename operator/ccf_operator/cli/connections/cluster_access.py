@@ -184,7 +184,7 @@ async def connect_session(
     repeated: RepeatedOptions = NO_OPTIONS,
 ) -> AsyncIterator[Session]:
     """Open a session like `open_session`, from node responses that the caller already has."""
-    expected, pod = expected_service(network), _choose(network, node_answers, node)
+    expected, pod = expected_service(network), choose_node(network, node_answers, node)
     answers, checks = node_answers[pod.name], tuple(check(network, expected, pod.name, node_answers))
     try:
         address = await open_routes.to(pod, CLIENT_PORT)
@@ -208,7 +208,8 @@ def _client(address: str, expected: Expected, node_id: str) -> GovernanceClient:
     return GovernanceClient(address, expected.certificate, transport=transport)
 
 
-def _choose(network: Network, node_answers: Mapping[str, NodeAnswers], node: str | None) -> Pod:
+def choose_node(network: Network, node_answers: Mapping[str, NodeAnswers], node: str | None) -> Pod:
+    """Return the pod of `node`, or else of the node that can best accept messages. Raises Failure."""
     if node is not None:
         return _named(network, node_answers, node)
     winner = network.status.attempt.winner if network.status.attempt is not None else None
@@ -223,7 +224,9 @@ def _choose(network: Network, node_answers: Mapping[str, NodeAnswers], node: str
         assert answers.network is not None
         offered = winner is not None and winner.node == name
         leads = answers.network.primary_id is not None and answers.network.primary_id == answers.node_id
-        return not answers.ready_gov, not offered, not leads, name
+        # A winner that has lost an election accepts no message if it has redirections.
+        succeeds_winner = winner is not None and leads and answers.network.service_key == winner.public_key
+        return not answers.ready_gov, not (offered or succeeds_winner), not leads, name
 
     return network.pods[min(reached, key=rank)]
 

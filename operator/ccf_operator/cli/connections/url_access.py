@@ -30,7 +30,7 @@ from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding, recovered_up_to
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.member.connection import Connection, Unreachable, Untrusted, connect
-from ccf_operator.member.reading import read_view
+from ccf_operator.member.reading import prefer_primary, read_view
 from ccf_operator.member.records import AWAITING_MEMBERS, Identity, ServiceView
 from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
@@ -167,6 +167,7 @@ async def open_url_session(
             connection = await stack.enter_async_context(connect(target.url))
         except (Unreachable, Untrusted) as error:
             raise _connection_failure(target, error) from error
+        await prefer_primary(connection)
         yield await _identified(UrlAccess(target, connection, repeated), known)
 
 

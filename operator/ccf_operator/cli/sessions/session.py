@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from http import HTTPStatus
 from typing import Any, TypeVar
 
 from ccf_operator.ccf.governance.gov_api import (
@@ -186,6 +187,12 @@ def _failure(error: GovernanceError, access: Access) -> Failure:
         )
     if error.status == 0:
         return access.unreachable(str(error))
+    if error.status == HTTPStatus.TEMPORARY_REDIRECT:
+        return Failure(
+            Exit.UNREACHABLE,
+            "The node did not apply the message, because it is not the primary. The plugin does not follow redirects.",
+            f"If the primary has just changed, run the command again. {access.node_advice}",
+        )
     if error.may_have_been_applied:
         return Failure(
             Exit.UNREACHABLE,

@@ -322,6 +322,14 @@ class ReleasePod(_PodEffect):
 
 
 @dataclass(frozen=True)
+class StopSidecars(_PodEffect):
+    """Stop the remaining containers of the pod with this UID. The pod stays, and keeps its logs and its PVC."""
+
+    uid: str
+    order = Order.PODS
+
+
+@dataclass(frozen=True)
 class HoldPod(_PodEffect):
     """Restore the finalizer of the pod with this UID, so that it cannot disappear before its termination is seen."""
 
@@ -617,6 +625,7 @@ Effect = (
     | UngatePod
     | DeletePod
     | ReleasePod
+    | StopSidecars
     | DeleteConfigMap
     | LabelPod
     | SetGovernanceLabel

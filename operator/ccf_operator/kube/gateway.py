@@ -552,6 +552,11 @@ class Gateway(ApiRequests):
         """Set annotations on the pod with this UID. A value of None removes the annotation."""
         return await self._patch_metadata("Pod", namespace, name, uid, {"annotations": dict(changes)})
 
+    async def expire_pod(self, namespace: str, name: str, uid: str) -> Outcome:
+        """Give the pod with this UID a deadline that has passed, so that the kubelet stops its containers."""
+        patch = {"metadata": {"uid": uid}, "spec": {"activeDeadlineSeconds": 1}}
+        return await self._patch_by_uid("Pod", namespace, name, uid, patch)
+
     async def annotate_claim(
         self, namespace: str, name: str, uid: str, version: str | None, changes: Mapping[str, str | None]
     ) -> Outcome:

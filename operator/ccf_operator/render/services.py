@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ccf_operator.api.exposure import Services, ServiceSettings, ServiceType
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.metadata import owned_metadata
@@ -90,6 +91,13 @@ def nodes_service(network: NetworkRef, dns_suffixes: Sequence[str] = ()) -> dict
     for prefix in EXTERNAL_DNS_PREFIXES if domains else ():
         service["metadata"]["annotations"] |= {f"{prefix}hostname": domains, f"{prefix}ttl": str(RECORD_TTL_SECONDS)}
     return service
+
+
+def with_additions(service: dict[str, Any], spec: CCFNetworkSpec, *, ignore_readiness: bool = False) -> dict[str, Any]:
+    """Return a Service with the ports of the extra interfaces. Each leads only to the pods that have that interface."""
+    ports = [*service["spec"]["ports"], *(_port(one.name, one.port) for one in spec.extra_interfaces)]
+    readiness = {"publishNotReadyAddresses": True} if ignore_readiness else {}
+    return {**service, "spec": {**service["spec"], "ports": ports, **readiness}}
 
 
 def _port(name: str, number: int) -> dict[str, Any]:

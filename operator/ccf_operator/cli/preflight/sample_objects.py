@@ -23,7 +23,7 @@ from ccf_operator.render.claim import claim
 from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.node_spec import NodeOrder, Platform
 from ccf_operator.render.pod import pod
-from ccf_operator.render.services import governance_service, primary_service, services
+from ccf_operator.render.services import governance_service, primary_service, services, with_additions
 from ccf_operator.render.staging_pod import staging_pod
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
 
@@ -131,10 +131,10 @@ def service_samples(spec: CCFNetworkSpec, network: NetworkRef) -> list[Sample]:
     """Return the network's Services, with their real names."""
     client, nodes = services(network, settings=spec.services)
     return [
-        Sample("service.client", client),
-        Sample("service.nodes", nodes),
+        Sample("service.client", with_additions(client, spec)),
+        Sample("service.nodes", with_additions(nodes, spec)),
         Sample("service.governance", governance_service(network, spec.services)),
-        Sample("service.primary", primary_service(network, spec.services)),
+        Sample("service.primary", with_additions(primary_service(network, spec.services), spec)),
     ]
 
 

@@ -32,6 +32,7 @@ from ccf_operator.domain import effects as fx
 from ccf_operator.domain.cluster.owner_references import known_network_uids
 from ccf_operator.domain.effects import Effect, NodeRequest, Order
 from ccf_operator.domain.governance.endpoint import service_for_members
+from ccf_operator.domain.nodes.sidecars import services_ignore_readiness
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect, RequestFailure
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, is_recovering_adopted
 from ccf_operator.kube.errors import Conflict, KubeError, NameTaken, Unavailable, retry_after
@@ -49,7 +50,7 @@ from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import NotRenderable, Platform, order
 from ccf_operator.render.service_identity import identity_config_map
-from ccf_operator.render.services import governance_service, primary_service, services
+from ccf_operator.render.services import governance_service, primary_service, services, with_additions
 from ccf_operator.render.volume_snapshot import volume_snapshot
 from ccf_operator.runtime import logs, tracing
 
@@ -138,11 +139,13 @@ class Executor:
         match effect:
             case fx.ApplyServices(dns_suffixes):
                 manifests = services(network, dns_suffixes, observation.spec.services)
-                return all([await applied(manifest, cached) for manifest in manifests])
+                return all([await applied(_extended(manifest, observation), cached) for manifest in manifests])
             case fx.ApplyGovernanceService():
                 return await applied(governance_service(network, observation.spec.services), cached)
             case fx.ApplyPrimaryService():
-                return await applied(primary_service(network, observation.spec.services), cached)
+                return await applied(
+                    _extended(primary_service(network, observation.spec.services), observation), cached
+                )
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 return await (removed if self.platform.operator_pods is None else applied)(manifest, cached)
@@ -289,16 +292,20 @@ class Executor:
                 return str(await gateway.patch_labels(namespace, pod, uid, {effect.label: "true"}, confirm))
             case fx.AnnotatePod(pod, uid, changes):
                 return str(await gateway.annotate_pod(namespace, pod, uid, dict(changes)))
+            case fx.StopSidecars(pod, uid):
+                return str(await gateway.expire_pod(namespace, pod, uid))
             case fx.HoldPod(pod, uid):
                 return str(await gateway.add_pod_finalizer(namespace, pod, uid))
             case fx.SetOwnerReference(kind, name, uid):
                 return str(await gateway.take_over("v1", kind, name, uid, network, owners))
             case fx.ApplyServices(dns_suffixes):
-                return await objects.apply_all(services(network, dns_suffixes, spec.services), network, owners)
+                manifests = [_extended(one, observation) for one in services(network, dns_suffixes, spec.services)]
+                return await objects.apply_all(manifests, network, owners)
             case fx.ApplyGovernanceService():
                 return await objects.apply(governance_service(network, spec.services), network, owners, required=False)
             case fx.ApplyPrimaryService():
-                return await objects.apply(primary_service(network, spec.services), network, owners, required=False)
+                manifest = _extended(primary_service(network, spec.services), observation)
+                return await objects.apply(manifest, network, owners, required=False)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 if self.platform.operator_pods is None:
@@ -447,6 +454,7 @@ class Executor:
             observation.spec.network_policy.clients,
             peers_use_operator_interface=peers_use_operator_interface,
             members=observation.spec.network_policy.members,
+            extra_ports=observation.spec.extra_ports,
         )
 
     async def _sign(
@@ -505,6 +513,10 @@ def _snapshot_sources(observation: Observation, status: NetworkStatus, node: Nod
         for it, pod in serving
         if pod is not None and pod.ip is not None
     ]
+
+
+def _extended(service: dict[str, Any], observation: Observation) -> dict[str, Any]:
+    return with_additions(service, observation.spec, ignore_readiness=services_ignore_readiness(observation))
 
 
 def _is_released(pod: PodView | None, uid: str) -> bool:

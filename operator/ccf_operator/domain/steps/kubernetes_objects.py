@@ -40,6 +40,7 @@ from ccf_operator.domain.nodes.records import (
 from ccf_operator.domain.nodes.scrubbing import (
     scrub_changes,
 )
+from ccf_operator.domain.nodes.sidecars import sidecar_changes
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
@@ -84,7 +85,7 @@ def ensure_pods(draft: Draft) -> None:
     if not draft.observation.namespace_terminating:
         draft.add(*restore_changes(draft))
     if _may_have_objects(draft):
-        draft.add(*pod_changes(draft))
+        draft.add(*pod_changes(draft), *sidecar_changes(draft))
         draft.add(*backfill_changes(draft))
         draft.add(*comparer_changes(draft))
         draft.add(*sender_changes(draft))

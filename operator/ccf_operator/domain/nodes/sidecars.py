@@ -1,0 +1,35 @@
+"""This module keeps the sidecars of `spec.pods.sidecars` from affecting a network's availability.
+
+A sidecar that outlives CCF keeps the pod's volume, quota and place on its Kubernetes node. A sidecar that is not
+running makes the pod unready, which would remove a working node from the Services.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import Effect, LabelPod, StopSidecars
+from ccf_operator.domain.nodes.liveness import is_selected_by_service
+from ccf_operator.domain.observation import FINAL_PHASES, Observation
+from ccf_operator.model import labels
+
+
+def services_ignore_readiness(observation: Observation) -> bool:
+    """Return whether only labels must select the nodes for clients, because a serving node has a failed sidecar."""
+    pods = (pod for pod in observation.pods.values() if pod.ready and is_selected_by_service(pod))
+    return any(not sidecar.running for pod in pods for sidecar in pod.sidecars.values())
+
+
+def sidecar_changes(context: ReadOnlyContext) -> Iterator[Effect]:
+    """Yield the effects that stop the sidecars of terminated nodes, and that keep clients away from those pods."""
+    ignores_readiness = services_ignore_readiness(context.observation)
+    for record in context.status.nodes:
+        pod = context.pod(record)
+        if pod is None or pod.phase in FINAL_PHASES:
+            continue
+        if pod.sidecars and pod.ccf.terminated is not None and not (pod.deleting or pod.has_deadline):
+            yield StopSidecars(pod=pod.name, uid=pod.uid)
+        has_left = record.ended is not None or (record.stop is not None and pod.deleting)
+        if ignores_readiness and has_left and labels.TRAFFIC in pod.labels:
+            yield LabelPod(pod.name, pod.uid, ((labels.TRAFFIC, None),))

@@ -1,0 +1,83 @@
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from additions import TOKEN
+from ccf_operator.domain.effects import LabelPod, StopSidecars
+from ccf_operator.domain.nodes.sidecars import services_ignore_readiness, sidecar_changes
+from ccf_operator.domain.nodes.termination import prove_node_termination
+from ccf_operator.domain.observation import ContainerView
+from ccf_operator.kube.parsing import pod_view
+from ccf_operator.model import labels
+from unit.domain import given
+
+RUNNING, EXITED = ContainerView(running=True, ready=True), given.ended_container()
+
+
+@pytest.mark.parametrize(
+    ("changes", "stopped"),
+    [
+        ({}, True),
+        ({"ccf": RUNNING}, False),
+        ({"sidecars": {}}, False),
+        ({"has_deadline": True}, False),
+        ({"deleting": True}, False),
+        ({"phase": "Failed"}, False),
+    ],
+)
+def test_sidecars_are_stopped_once_after_ccf_has_exited(changes, stopped):
+    pod = given.pod("a", **{"ccf": EXITED, "sidecars": {"agent": RUNNING}} | changes)
+    context = given.context(given.status(given.record("a")), pods={"a": pod})
+    assert list(sidecar_changes(context)) == [StopSidecars("a", pod.uid)] * stopped
+
+
+@pytest.mark.parametrize(("sidecar", "failed"), [(RUNNING, False), (EXITED, True), (ContainerView(), True)])
+def test_failed_sidecar_keeps_its_node_in_the_services_but_no_lost_node(sidecar, failed):
+    traffic = {labels.TRAFFIC: "true"}
+    pods = {
+        "a": given.pod("a", labels=traffic, sidecars={"agent": sidecar}),
+        "b": given.pod("b", labels=traffic, ready=False),
+    }
+    context = given.context(given.status(given.record("a"), given.record("b", ended=given.terminated())), pods=pods)
+    assert services_ignore_readiness(context.observation) == failed
+    assert list(sidecar_changes(context)) == [LabelPod("b", pods["b"].uid, ((labels.TRAFFIC, None),))] * failed
+
+
+def parsed(statuses, **spec):
+    metadata = {"name": "a", "uid": "a", "annotations": {labels.SIDECARS: "agent"}}
+    return pod_view({"metadata": metadata, "spec": spec, "status": {"containerStatuses": statuses}})
+
+
+@pytest.mark.parametrize(
+    ("unready", "gates", "ready"),
+    [
+        ({"agent"}, [], True),
+        ({"agent", "ccf"}, [], False),
+        ({"agent", "injected"}, [], False),
+        ({"agent"}, [{"conditionType": "example.com/gate"}], False),
+        (set(), [], False),  # Kubernetes has lost contact with the kubelet.
+    ],
+)
+def test_unready_pod_counts_as_ready_if_sidecars_are_the_only_cause(unready, gates, ready):
+    statuses = [{"name": name, "ready": name not in unready} for name in ("ccf", "agent", "injected")]
+    assert parsed(statuses, readinessGates=gates).ready == ready
+
+
+ENVIRONMENT = "Environment: " + json.dumps({"TOKEN": "hunter2\nhunter2", "URL": "db:hunter2"}, indent=2)
+
+
+@pytest.mark.parametrize(
+    "output",
+    [ENVIRONMENT, json.dumps({"msg": ENVIRONMENT}), 'CLI args: "hunter2"', "hunter2" * 290],
+    ids=["text", "json", "argument", "truncated"],
+)
+def test_termination_is_proven_while_a_sidecar_runs_and_quotes_no_secret(output):
+    statuses = [
+        {"name": "ccf", "state": {"terminated": {"exitCode": 1, "message": f"{output}\nthe cause"}}},
+        {"name": "agent", "state": {"running": {}}},
+    ]
+    pod = parsed(statuses, containers=[{"name": "ccf", "env": [TOKEN, {"name": "URL", "value": "db:$(TOKEN)"}]}])
+    assert "hunter2" not in pod.ccf.terminated.message
+    assert "the cause" in prove_node_termination(given.record("a"), pod, None, given.at(0), None).message

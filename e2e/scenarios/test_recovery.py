@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 
 import httpx
@@ -17,7 +18,9 @@ NewNetwork = Callable[..., Network]
 
 
 @pytest.mark.quick
-def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(network: NewNetwork) -> None:
+def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(
+    network: NewNetwork, measured: Callable[[str, object], None]
+) -> None:
     bank = network()
     _add_faulty_sidecars_and_an_interface(bank)
     bank.open_with_writer()
@@ -34,6 +37,12 @@ def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(network: NewNetwo
     bank.wait_for_recovered()
     bank.check_nothing_is_missing()
     _check_additions(bank)
+
+    node, began = bank.serving()[-1], time.monotonic()
+    bank.kubectl.delete("pod", [node], "--wait=false")
+    ended = eventually("the termination is proven", lambda: bank.record(node).get("ended"), within=60)
+    assert ended["evidence"] == "ContainerTerminated"
+    measured("proof of termination with a sidecar that ignores SIGTERM", f"{time.monotonic() - began:.1f} s")
 
 
 def _add_faulty_sidecars_and_an_interface(bank: Network) -> None:

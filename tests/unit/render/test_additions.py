@@ -4,6 +4,7 @@ import json
 import re
 
 import pytest
+import yaml
 
 from additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
 from ccf_operator.api.node_status import Command
@@ -18,6 +19,7 @@ from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import confined, pod
+from pages import blocks
 from unit.render.orders import NETWORK, NODE, NOW, VOLUME, confidential, order_of, spec
 
 
@@ -45,6 +47,11 @@ def test_addition_starts_a_rollout_that_can_be_reverted(field):
     assert revision_digest(changed) != revision_digest(spec())
     assert with_settings(spec(), revision_settings(changed)) == changed
     assert with_settings(changed, revision_settings(spec())) == spec()
+
+
+@pytest.mark.parametrize("block", list(blocks("operate/extend-nodes.md")), ids=str)
+def test_documented_additions_change_the_pod(block):
+    assert pod(order_of(Command.JOIN, **yaml.safe_load(block.text))) != pod(order_of(Command.JOIN))
 
 
 def test_revision_without_additions_has_no_new_keys():

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.cli.arguments.key_files import ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
@@ -75,10 +76,14 @@ async def test_second_member_votes_for_the_user_that_the_first_generated(members
     assert generated_keys() == keys
     await agree(members, """user add carol --data '{"admin": 1}'""")
     [carol] = await users(members)
-    [action] = (await members.read("user remove carol --dry-run --cert=x --key=x"))["actions"]
+    [action] = (await members.read("user remove carol --dry-run"))["actions"]
     assert action == {"name": "remove_user", "args": {"user_id": carol["userId"]}}
     await members.sign("alice", "user add erin")
     assert "default user" not in members.err
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "bob"))
+    ensure_signing_key(key_directory("default"), "erin")
+    assert await members.attempt("bob", "user add erin") == Exit.USAGE
+    assert "differs" in members.err
 
 
 async def test_users_with_their_own_certificates_are_added_and_removed(members):

@@ -32,7 +32,7 @@ def deploy(tmp_path, monkeypatch, capsys):
                 Path(name).symlink_to(content)
             else:
                 Path(name).write_text(content if isinstance(content, str) else json.dumps(content))
-        assert run(["app", "deploy", "bank", path, "--dry-run", "--cert=x", "--key=x"]) == code
+        assert run(["app", "deploy", "bank", path, "--dry-run"]) == code
         return capsys.readouterr()
 
     return deploy

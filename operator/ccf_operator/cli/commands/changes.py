@@ -130,13 +130,20 @@ class AddUser:
 
         async def resolve(session: Session) -> Action | str:
             users = await participants.users(session)
-            pem = given or await self._known_certificate(session, users, data)
+            pem = given
+            if self.user_cert is None and (pem is None or member_id(pem) not in users):
+                pem = await self._known_certificate(session, users, data) or given
+                if given and pem and member_id(pem) != member_id(given):
+                    why = f"{files.public} differs from the certificate that the service has for {self.user}."
+                    raise Failure(Exit.USAGE, why, "Specify the right certificate with --user-cert.")
+                if pem and not given:
+                    _warn(f"The certificate of {self.user} comes from the service. Check its ID: {member_id(pem)}")
             if pem is None:
                 if dry_run:
                     why = f"User {self.user} has no certificate yet, and --dry-run does not generate keys."
                     raise Failure(Exit.USAGE, why, "Specify --user-cert, or omit --dry-run.")
                 pem = participants.read_certificate(key_files.ensure_signing_key(files.public.parent, self.user).public)
-                _note(f"The key of user {self.user} is in {files.private}.")
+                _note(f"The key of user {self.user} (ID {member_id(pem)}) is in {files.private}.")
             current = users.get(member_id(pem))
             if current is not None and (data is None or _same({"user_data": data}, current.details)):
                 return f"{self.user} is already a user."
@@ -158,12 +165,8 @@ class AddUser:
     async def _known_certificate(self, session: Session, users: dict[str, UserRow], data: object) -> str | None:
         names = participants.user_names(users)
         if self.user in names.values():
-            pem: str | None = users[participants.find("user", self.user, names)].certificate
-        else:
-            pem = await participants.proposed_user(session, self.user, data)
-        if pem is not None:
-            _warn(f"The certificate of {self.user} comes from the service. Check the user's ID: {member_id(pem)}")
-        return pem
+            return users[participants.find("user", self.user, names)].certificate
+        return await participants.proposed_user(session, self.user, data)
 
 
 @dataclass(frozen=True)

@@ -354,7 +354,7 @@ def _command(
     own = [one.replace(default=None) if one.name in member_files else one for one in own]
 
     async def execute(where: object, arguments: dict[str, Any]) -> None:
-        if isinstance(where, Target):
+        if isinstance(where, Target) and not arguments.get("dry_run"):  # A dry run reads no keys.
             needed = (name for name in member_files if name != "enc_key" or arguments.get("share") is None)
             arguments |= await saved_keys.complete_member(where, {name: arguments[name] for name in needed})
         for name, group in groups.items():

@@ -193,6 +193,9 @@ def _failure(error: GovernanceError, access: Access) -> Failure:
             "The node did not apply the message, because it is not the primary. The plugin does not follow redirects.",
             f"If the primary has just changed, run the command again. {access.node_advice}",
         )
+    if error.status == 413:
+        fix = "Make the proposal smaller, or raise spec.clientInterface.httpConfiguration.maxBodySize of the network."
+        return Failure(Exit.REFUSED, f"CCF refused the request: {error}", fix)
     if error.may_have_been_applied:
         return Failure(
             Exit.UNREACHABLE,

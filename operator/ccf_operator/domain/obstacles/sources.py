@@ -133,6 +133,8 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
             reason = container.waiting_reason
             if reason is None or reason in NORMAL_WAITING_REASONS:
                 continue
+            if name in pod.sidecars and not _reports_sidecars(context):
+                continue
             detail = _quoted(container.waiting_message)
             yield _obstacle(
                 context.now,
@@ -160,10 +162,15 @@ def _injected_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 )
 
 
+def _reports_sidecars(context: ReadOnlyContext) -> bool:
+    """Return whether to report the user's sidecars. Until a recovery has a winner, they would hide what blocks it."""
+    return context.status.attempt is None or context.status.attempt.winner is not None
+
+
 def _exited_sidecars(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the user's sidecars that have exited while CCF is running."""
     for pod in _wanted_pods(context):
-        for name, sidecar in pod.sidecars.items():
+        for name, sidecar in pod.sidecars.items() if _reports_sidecars(context) else ():
             if pod.ccf.running and (end := sidecar.terminated) is not None:
                 message = f"Sidecar {name} exited with code {end.exit_code} ({end.reason}), and is not restarted."
                 reason = ObstacleReason.SIDECAR_EXITED

@@ -9,6 +9,7 @@ from ccf_operator.domain.effects import LabelPod, StopSidecars
 from ccf_operator.domain.nodes.sidecars import services_ignore_readiness, sidecar_changes
 from ccf_operator.domain.nodes.termination import prove_node_termination
 from ccf_operator.domain.observation import ContainerView
+from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
 from unit.domain import given
@@ -43,6 +44,15 @@ def test_failed_sidecar_keeps_its_node_in_the_services_but_no_lost_node(sidecar,
     context = given.context(given.status(given.record("a"), given.record("b", ended=given.terminated())), pods=pods)
     assert services_ignore_readiness(context.observation) == failed
     assert list(sidecar_changes(context)) == [LabelPod("b", pods["b"].uid, ((labels.TRAFFIC, None),))] * failed
+
+
+@pytest.mark.parametrize(
+    ("attempt", "reasons"), [(None, {"SidecarExited", "ImagePullBackOff"}), (given.attempt(), set())]
+)
+def test_failed_sidecars_are_reported_unless_a_recovery_is_choosing_its_winner(attempt, reasons):
+    pod = given.pod("a", sidecars={"one": EXITED, "two": ContainerView(waiting_reason="ErrImagePull")})
+    context = given.context(given.status(given.record("a"), attempt=attempt), pods={"a": pod})
+    assert {one.reason for one in find_obstacles(context)} == reasons
 
 
 def parsed(statuses, **spec):

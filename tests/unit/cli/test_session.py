@@ -22,6 +22,7 @@ SERVICE = generate_operator_member("service").certificate_pem
         (504, "ForwardingTimeout", Exit.UNREACHABLE),
         (504, "InternalError", Exit.UNREACHABLE),
         (403, "AuthorizationFailed", Exit.REFUSED),
+        (413, "RequestBodyTooLarge", Exit.REFUSED),
     ],
 )
 async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, exit_code: Exit, wording) -> None:
@@ -33,3 +34,4 @@ async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, ex
         await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
     assert failed.value.code is exit_code
     assert str(failed.value) == wording
+    assert ("maxBodySize" in failed.value.fix) == (status == 413)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from simulator import service, shares
-from simulator.gov_tables import service_status
+from simulator.gov_tables import BYTECODE, JWT_KEYS, MODULES, json_items, read_json, service_status, write_json
 from simulator.gov_types import NodeHooks
 from simulator.javascript import Access, Script, ScriptError
 from simulator.kv import Tx
@@ -64,6 +64,8 @@ def apply(tx: Tx, source: str, proposal: str, proposal_id: str, hooks: NodeHooks
         "apply",
         {
             "transitionServiceToOpen": transition,
+            "refreshAppBytecodeCache": lambda: _refresh_bytecode(tx),
+            "replaceJwtKeys": lambda issuer, keys: _replace_jwt_keys(tx, issuer, keys),
             "triggerLedgerRekey": rekey,
             "triggerRecoverySharesRefresh": refresh_shares,
             "triggerLedgerChunk": lambda: hooks.trigger_ledger_chunk(tx),
@@ -75,6 +77,26 @@ def apply(tx: Tx, source: str, proposal: str, proposal_id: str, hooks: NodeHooks
     )
     script.load(source)
     script.call("apply", proposal, proposal_id)
+
+
+def _refresh_bytecode(tx: Tx) -> None:
+    """Write a placeholder for each module's bytecode. The simulator always runs the source."""
+    for name, _ in list(tx.items(BYTECODE)):
+        tx.remove(BYTECODE, name)
+    for name, _ in list(tx.items(MODULES)):
+        tx.put(BYTECODE, name, b"bytecode")
+
+
+def _replace_jwt_keys(tx: Tx, issuer: str, keys: list[dict[str, Any]]) -> None:
+    """Record an issuer's key IDs. The keys are not stored, because the simulator does not verify tokens."""
+    for kid, rows in json_items(tx, JWT_KEYS):
+        if others := [row for row in rows if row["issuer"] != issuer]:
+            write_json(tx, JWT_KEYS, others, kid.encode())
+        else:
+            tx.remove(JWT_KEYS, kid.encode())
+    for key in keys:
+        rows = read_json(tx, JWT_KEYS, key["kid"].encode()) or []
+        write_json(tx, JWT_KEYS, [*rows, {"issuer": issuer, "constraint": key.get("issuer")}], key["kid"].encode())
 
 
 def _read_only(tx: Tx, source: str, log: Callable[[str], None]) -> Script:

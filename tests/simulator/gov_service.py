@@ -10,6 +10,7 @@ from urllib.parse import unquote
 from simulator.gov_tables import (
     ENDORSED_CERTIFICATES,
     ENDPOINTS,
+    JWT_KEYS,
     MEMBER_CERTS,
     MEMBER_ENCRYPTION_KEYS,
     MEMBER_INFO,
@@ -137,8 +138,12 @@ def jwk(call: Call) -> Response:
         }
         for issuer, row in json_items(call.tx, "public:ccf.gov.jwt.issuers")
     }
+    keys = {
+        kid: [{"issuer": row["issuer"], "constraint": row.get("constraint")} for row in rows]
+        for kid, rows in json_items(call.tx, JWT_KEYS)
+    }
     bundles = dict(json_items(call.tx, "public:ccf.gov.tls.ca_cert_bundles"))
-    return Response.from_json(200, {"issuers": issuers, "keys": {}, "caCertBundles": bundles})
+    return Response.from_json(200, {"issuers": issuers, "keys": keys, "caCertBundles": bundles})
 
 
 def javascript_app(call: Call) -> Response:

@@ -127,6 +127,7 @@ _PRELUDE = r"""
     jsonCompatibleToBuf: (value) => strToBuf(JSON.stringify(value)),
     bufToJsonCompatible: (value) => JSON.parse(bufToStr(value)),
     pemToId: (pem) => call("pemToId", String(pem)),
+    tcbHexToPolicy: (cpuid, version) => call("tcbHexToPolicy", cpuid, version),
     enableUntrustedDateTime: (on) => {
       const before = untrustedTime;
       untrustedTime = on;
@@ -143,10 +144,10 @@ _PRELUDE = r"""
   const optional = (value) => (value === undefined ? null : bufToStr(value));
   const features = {
     governance: () => {
-      ccf.refreshAppBytecodeCache = () => undefined;
       ccf.gov = { validateConstitution: (source) => call("validateConstitution", source) };
     },
     apply: () => {
+      ccf.refreshAppBytecodeCache = () => void call("refreshAppBytecodeCache");
       ccf.node = {
         transitionServiceToOpen: (previous, next) => {
           if (next === undefined) throw new InternalError("Proposal requires a service identity");
@@ -157,6 +158,8 @@ _PRELUDE = r"""
         ["triggerLedgerRekey", "triggerRecoverySharesRefresh", "triggerLedgerChunk", "triggerSnapshot"])
         ccf.node[name] = () => call(name) ?? undefined;
       ccf.node.shuffleSealedShares = () => undefined;
+      ccf.setJwtPublicSigningKeys = (issuer, metadata, jwks) => void call("replaceJwtKeys", issuer, jwks.keys);
+      ccf.removeJwtPublicSigningKeys = (issuer) => void call("replaceJwtKeys", issuer, []);
       ccf.network = {
         getLatestLedgerSecretSeqno: () => call("getLatestLedgerSecretSeqno"),
         generateEndorsedCertificate: (csr, from, days) => call("generateEndorsedCertificate", csr, from, days),
@@ -211,6 +214,7 @@ class Script:
             "kv.clear": self._clear,
             "kv.items": self._items,
             "pemToId": certificate_id,
+            "tcbHexToPolicy": _tcb_policy,
             "digest": _digest,
             "isValidX509CertBundle": _is_certificate_bundle,
             "pubRsaPemToJwk": _rsa_pem_to_jwk,
@@ -339,6 +343,12 @@ def _digest(algorithm: str, data: str) -> str:
     if algorithm not in ("SHA-256", "SHA-384", "SHA-512"):
         raise ValueError(f"unsupported digest algorithm {algorithm}")
     return hashlib.new(algorithm.replace("-", ""), data.encode(_BINARY)).digest().decode(_BINARY)
+
+
+def _tcb_policy(_cpuid: str, version: str) -> dict[str, int | str]:
+    """Decode a TCB version. Only the layout of Milan and Genoa CPUs is simulated."""
+    microcode, snp, *_, tee, boot_loader = bytes.fromhex(version)
+    return {"hexstring": version, "microcode": microcode, "snp": snp, "tee": tee, "boot_loader": boot_loader}
 
 
 def _is_certificate_bundle(pem: str) -> bool:

@@ -3,7 +3,7 @@
 // CCF joins the files of a constitution into one module. List them in alphabetical order.
 // Use `ccf` only inside functions, because it does not exist while CCF checks a proposed constitution.
 
-const JSON_VALUES = { encode: (value) => ccf.jsonCompatibleToBuf(value), decode: (raw) => ccf.bufToJsonCompatible(raw) };
+const JSON_VALUES = { encode: (data) => ccf.jsonCompatibleToBuf(data), decode: (raw) => ccf.bufToJsonCompatible(raw) };
 const TEXT_VALUES = { encode: (value) => ccf.strToBuf(value), decode: (raw) => ccf.bufToStr(raw) };
 const NO_VALUES = { encode: () => new ArrayBuffer(8), decode: () => true };
 

@@ -24,12 +24,13 @@ const text = must("a non-empty string", (value) => typeof value === "string" && 
 const object = must("an object", (value) => typeof value === "object" && value !== null && !Array.isArray(value));
 const nonEmpty = must("non-empty", (value) => value.length > 0);
 const oneOf = (...choices) => must(`one of ${choices.join(", ")}`, (value) => choices.includes(value));
-const matching = (pattern, description) => must(description, (value) => typeof value === "string" && pattern.test(value));
+const matching = (pattern, description) =>
+  must(description, (value) => typeof value === "string" && pattern.test(value));
 const hex = (digits) => matching(new RegExp(`^[0-9a-f]{${digits}}$`), `${digits} lowercase hexadecimal digits`);
 const identifier = hex(64);
 
 function integer(least, most = Number.MAX_SAFE_INTEGER) {
-  return must(`an integer from ${least} to ${most}`, (value) => Number.isInteger(value) && least <= value && value <= most);
+  return must(`an integer from ${least} to ${most}`, (n) => Number.isInteger(n) && least <= n && n <= most);
 }
 
 function listOf(check) {
@@ -61,7 +62,7 @@ function onlyFields(fields) {
 
 // Proposals are public, so a PEM file that also holds a private key must not reach the ledger.
 const publicPem = allOf(text, must("free of private keys", (pem) => !pem.includes("PRIVATE KEY")));
-const certificates = allOf(publicPem, must("in PEM certificate format", (pem) => ccf.crypto.isValidX509CertBundle(pem)));
+const certificates = allOf(publicPem, must("a PEM certificate", (pem) => ccf.crypto.isValidX509CertBundle(pem)));
 const certificate = allOf(certificates, must("a single certificate", (pem) => pem.split("-----BEGIN").length === 2));
 
 function withoutNulls(fields) {

@@ -39,9 +39,11 @@ export function validate(body) {
 // The lockout checks look at the result of the whole proposal. If one throws, CCF discards every change.
 export function apply(body, proposalId) {
   const before = recoveryState();
+  const hadVoters = voterIds().length > 0;
   const requests = { rekey: false, newShares: false, dropProposals: false };
   forEachAction(JSON.parse(body), (definition, args) => definition.apply(withoutNulls(args), requests));
-  ensure(voterIds().length > 0, "no active voting member would remain. Add and activate another member first");
+  ensure(!hadVoters || voterIds().length > 0, "no active voter would remain. Add and activate another member first");
+  ensure(trustedNodeIds().length > 0, "no trusted node would remain. Trust another node first");
   updateRecoveryShares(before, requests);
   if (requests.dropProposals) dropProposalsExcept(proposalId);
 }

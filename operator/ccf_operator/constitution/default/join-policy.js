@@ -100,7 +100,7 @@ definePolicyAction("set_snp_minimum_tcb_version", {
 
 definePolicyAction("set_snp_minimum_tcb_version_hex", {
   args: { cpuid: hex(8), tcb_version: hex(16) },
-  check: () => ensure(ccf.tcbHexToPolicy, "this CCF release cannot decode the version. Use set_snp_minimum_tcb_version"),
+  check: () => ensure(ccf.tcbHexToPolicy, "this CCF release cannot decode hex. Use set_snp_minimum_tcb_version"),
   apply: ({ cpuid, tcb_version }) => tcbVersions.set(cpuid, ccf.tcbHexToPolicy(cpuid, tcb_version)),
 });
 

@@ -7,7 +7,8 @@ function recoveryState() {
     const { status, recovery_role } = members.get(id);
     return { id, key, active: status === "Active", role: recovery_role ?? "Participant" };
   });
-  return { status: serviceInfo.get(ONLY_ROW).status, threshold: serviceConfig.get(ONLY_ROW).recovery_threshold, holders };
+  const { status } = serviceInfo.get(ONLY_ROW);
+  return { status, threshold: serviceConfig.get(ONLY_ROW).recovery_threshold, holders };
 }
 
 function holdersMissingFrom(state, holders) {

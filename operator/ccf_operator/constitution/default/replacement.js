@@ -7,7 +7,11 @@ function checkSyntaxAndExports(source) {
     ensure(exported.test(source), `args.constitution must export the function ${name}`);
   }
   const body = source.replace(/\bexport\s*\{[\w\s,$]*\}|\bexport\s+(?=function|const|let|var|class|async)/g, "");
-  new Function(`"use strict"; ${body}`);
+  try {
+    new Function(`"use strict"; ${body}`);
+  } catch (error) {
+    throw new Error(`args.constitution does not compile: ${error.message}`);
+  }
 }
 
 defineAction("set_constitution", {

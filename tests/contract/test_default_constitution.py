@@ -19,11 +19,14 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from ccf_operator.ccf.governance import actions, gov_api
 from ccf_operator.ccf.governance.gov_api import Action, GovernanceError
+from ccf_operator.ccf.versions.version import CCFVersion
+from ccf_operator.cli.constitution.sample_service import make_sample
+from ccf_operator.cli.constitution.trial import Verdict, try_constitution
 from contract.governed_service import FILES, SOURCE, GovernedService, action
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import newest_snapshot, snapshots_of
-from contract.versions import LATEST
+from contract.versions import LATEST, LTS
 from members import GeneratedMember, generate_member, generate_operator_member
 from pages import ROOT
 from simulator.gov_tables import SINGLETON
@@ -448,3 +451,9 @@ async def test_broken_replacement_is_refused_if_ccf_cannot_check_it(new_service:
     for message, broken in (("must export", unexported), ("not compile", SOURCE + "("), ("not compile", SOURCE * 2)):
         await new_service.assert_refused(message, action("set_constitution", constitution=broken))
     await new_service.accept(action("set_constitution", constitution=unexported + "export { resolve };"))
+
+
+@pytest.mark.parametrize("version", [LTS, LATEST])
+def test_constitution_check_reports_no_warning(version: str) -> None:
+    findings = try_constitution(SOURCE, CCFVersion.parse(version), make_sample())
+    assert [one for one in findings if one.verdict is not Verdict.WORKS] == []

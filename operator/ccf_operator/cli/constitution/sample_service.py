@@ -90,7 +90,8 @@ class SampleService:
         }
         limits = {f"maximum_{it}_certificate_validity_days": 365 for it in ("node", "service")}
         proposal = {"proposer_id": next(iter(recovers)), "state": VotingState.OPEN, "ballots": {}}
-        nodes = {NODE: NodeStatus.TRUSTED, JOINER: NodeStatus.PENDING}
+        # A constitution may refuse to remove the last trusted node, so there is a second one.
+        nodes = {NODE: NodeStatus.TRUSTED, "d4" * 32: NodeStatus.TRUSTED, JOINER: NodeStatus.PENDING}
         tables: dict[str, dict[str, bytes]] = {
             "gov.members.info": {one: _json({**own, "member_data": data.get(one)}) for one in everybody},
             "gov.members.certs": {one: pem.encode() for one, pem in everybody.items()},

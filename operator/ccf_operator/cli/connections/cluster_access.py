@@ -20,6 +20,7 @@ from ccf_operator.cli.cluster.connectivity import NoRoute, Route, Routes, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.cluster.network import Network, Pod, load, with_pod
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
@@ -62,14 +63,16 @@ class ClusterAccess:
 
     @property
     def status_command(self) -> str:
-        return plugin_command("status", self.network.name)
+        return with_flags(plugin_command("status", self.network.name))
 
     @property
     def node_advice(self) -> str:
         return "Check the node that you selected with --node, or omit that option to let the plugin select one."
 
     def command(self, verb: str, *arguments: str) -> str:
-        return plugin_command(*verb.split(), self.network.name, *arguments, *self.repeated.accepted_by(verb))
+        return with_flags(
+            plugin_command(*verb.split(), self.network.name, *arguments, *self.repeated.accepted_by(verb))
+        )
 
     def unreachable(self, why: str) -> Failure:
         return _unreachable(why)

@@ -66,3 +66,11 @@ async def test_another_owners_service_is_reported_but_does_not_block_the_network
     assert [(it.about, it.reason) for it in executor.refusals] == [(f"Service {name}", ObstacleReason.NAME_TAKEN)]
     assert await executor.objects.names_taken() == ()
     assert server.find("services", name) == before
+
+
+async def test_the_primary_service_leaves_its_name_to_a_network_with_that_name() -> None:
+    server = ApiServer()
+    server.objects["/apis/ccf.dev/v1alpha1/namespaces/default/ccfnetworks/bank-primary"] = {"metadata": {}}
+    executor = await execute(Gateway(server), ApplyPrimaryService())
+    assert [one.reason for one in executor.refusals] == [ObstacleReason.NAME_TAKEN]
+    assert not any(path.endswith("/services/bank-primary") for path in server.objects)

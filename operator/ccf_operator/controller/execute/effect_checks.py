@@ -17,7 +17,7 @@ from ccf_operator.domain.cluster.pod_release import outlives_its_claim
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.kube.errors import Conflict, Newer, SpecMismatch
+from ccf_operator.kube.errors import Conflict, NameTaken, Newer, SpecMismatch
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import config_digest
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
@@ -105,6 +105,16 @@ async def check_no_second_service(
                     f"The service of this ledger still exists as CCFNetwork {other}. Two services must not continue "
                     "the same ledger. Delete the CCFNetwork that you do not want to keep. Its PVCs are kept."
                 )
+
+
+def no_network_named(gateway: Gateway, namespace: str, service: str) -> Confirm:
+    """Return a check that leaves a Service's name to a CCFNetwork with that name, which cannot start without it."""
+
+    async def confirm() -> None:
+        if await gateway.get_network(namespace, service) is not None:
+            raise NameTaken("CCFNetwork", service)
+
+    return confirm
 
 
 def status_unchanged(

@@ -305,7 +305,8 @@ class Executor:
                 return await objects.apply(governance_service(network, spec.services), network, owners, required=False)
             case fx.ApplyPrimaryService():
                 manifest = _extended(primary_service(network, spec.services), observation)
-                return await objects.apply(manifest, network, owners, required=False)
+                confirm = checks.no_network_named(gateway, namespace, names.primary_service(network.name))
+                return await objects.apply(manifest, network, owners, confirm, required=False)
             case fx.ApplyNetworkPolicy(peers_use_operator_interface):
                 manifest = self._network_policy(observation, network, peers_use_operator_interface)
                 if self.platform.operator_pods is None:

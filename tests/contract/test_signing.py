@@ -1,4 +1,4 @@
-"""Tests the operator member against a service that temporarily cannot accept its message."""
+"""Tests the operator member against a service: signing without a primary, and reading the constitution."""
 
 from __future__ import annotations
 
@@ -6,11 +6,15 @@ import base64
 from pathlib import Path
 from typing import Any
 
+from ccf_operator.ccf.governance import reader
+from ccf_operator.constitution.opening import POSSIBLE, Consortium
+from ccf_operator.constitution.sandbox import evaluate, members_of
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
 from ccf_operator.domain.effects import AcknowledgeState
 from ccf_operator.model import names
+from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
-from members import generate_operator_member
+from members import generate_member, generate_operator_member
 
 OPERATOR = generate_operator_member("operator")
 DATA = {"tls.crt": OPERATOR.certificate_pem, "tls.key": OPERATOR.key_pem}
@@ -62,5 +66,19 @@ async def test_missing_primary_is_not_recorded_as_a_refusal(tmp_path: Path) -> N
         await until(alone)
         assert "503" in await signed(signing, backup)
         assert (await signing.see("ns", "secret")).refused == {}
+    finally:
+        await sandbox.close()
+
+
+async def test_constitution_and_members_from_a_node_can_be_evaluated(tmp_path: Path) -> None:
+    sandbox = (RealSandbox if EXECUTABLE else Sandbox)(tmp_path, members=[generate_member("alice")], threshold=1)
+    host = sandbox.new_host()
+    sandbox.new_host = lambda: host
+    try:
+        node = await sandbox.start("n0", network=interfaces_with_operator_port(host))
+        await sandbox.serving(node)
+        state = await reader.ask_governance(host, names.OPERATOR_PORT, expected_node_id=node.node.node_id)
+        rules = await reader.ask_constitution(host, names.OPERATOR_PORT, expected_node_id=node.node.node_id)
+        assert await evaluate(rules.constitution, Consortium(members_of(state.members), None)) == POSSIBLE
     finally:
         await sandbox.close()

@@ -13,6 +13,7 @@ from ccf_operator.cli.errors import Exit
 from ccf_operator.model import labels
 from integration.manifests import minimal
 from pages import Reading
+from voting_rules import MAJORITY
 
 RESOURCES = {"requests": {"cpu": "1", "memory": "256Mi"}}
 STORED = "pods,pvc,configmaps,resourcequotas,events,ccfnetworks,ccfbackups,ccfbackupschedules"
@@ -61,7 +62,7 @@ def cluster(administrator, namespace):
 def objects(namespace, member, **pods):
     pods = {"resources": RESOURCES, "nodeSelector": {"pool": namespace}, **pods}
     files = {"alice_cert.pem": member.certificate_pem, "alice_enc_pubk.pem": member.encryption_public_key_pem}
-    config_maps = {"bank-members": files, "bank-constitution": {"rules.js": "export function validate() {}"}}
+    config_maps = {"bank-members": files, "bank-constitution": {"rules.js": MAJORITY}}
     return [
         minimal(pods=pods, storage={"storageClassName": namespace}),
         *(
@@ -146,5 +147,6 @@ def test_missing_permissions_skip_checks(control_plane, namespace, members, pers
         "storage.durability",
         "members.files",
         "members.shares",
+        "members.votes",
     }
     assert done.returncode == Exit.DONE

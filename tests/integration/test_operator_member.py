@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+import subprocess
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -16,6 +18,7 @@ from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance import gov_api
+from ccf_operator.ccf.governance.actions import set_member_data
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, remove_node
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.network_object import to_wire
@@ -174,7 +177,7 @@ OBSOLETE_NAMES = (
 """An edit that renames the constitution's action to remove a node, as in CCF's operator sample (CCF facts §0.14)."""
 
 RENEWAL_WITHOUT_VOTE = ("const OPERATOR_MAY = [", 'const OPERATOR_MAY = ["set_service_certificate_validity",')
-"""The edit from docs/operate/operator-member.md that allows renewals without a vote."""
+"""An edit that allows renewals without a vote."""
 
 
 def change_constitution(world: World, change: tuple[str, str]) -> None:
@@ -182,6 +185,37 @@ def change_constitution(world: World, change: tuple[str, str]) -> None:
     [name] = [name for name, text in scripts.items() if change[0] in text]
     scripts[name] = scripts[name].replace(*change)
     world.consortium.constitution = scripts
+
+
+async def test_member_that_would_block_a_recovery_is_activated_only_after_the_fix(
+    governed: World, personal_environment: dict[str, str]
+) -> None:
+    world = governed
+    change_constitution(world, ("member_data?.is_operator", "member_data?.isOperator"))
+    await world.operator()
+    await world.open(governance=SPEC)
+
+    async def set_data(data: dict[str, bool]) -> None:
+        node = world.node(world.watch.nodes(serving=True)[0]["name"])
+        action = set_member_data(world.consortium.operator.member_id, data)
+        async with world.consortium.client(node, world.certificate()) as client:
+            await _vote(client, world, (await client.propose(world.consortium.members[0], [action])).proposal_id)
+        await world.trigger_reconcile()
+
+    await world.watch.until("it is withheld", lambda s: condition(s.status).get("reason") == "WouldBlockRecovery")
+    assert '{"isOperator": true}' in condition(world.watch.status)["message"]
+    command = ["kubectl", "ccf", "check", "bank", "-o", "json"]
+    checked = await asyncio.to_thread(subprocess.run, command, env=personal_environment, capture_output=True, text=True)
+    assert "isOperator" in checked.stdout
+
+    await set_data({"isOperator": True})
+    await world.watch.until("it is activated", usable)
+
+    await set_data({})
+    await world.watch.until(
+        "the change is reported", lambda s: "MembersCannotOpen" in {one["reason"] for one in s.status["conditions"]}
+    )
+    assert usable(world.watch)
 
 
 @pytest.mark.extended

@@ -1,4 +1,4 @@
-"""Follows docs/operate/operator-member.md on a running network that uses the page's constitution."""
+"""Follows docs/operate/operator-member.md on a running network that uses the default constitution."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from integration.operator_member import condition, gone, kill_one_node, usable
 from integration.rollouts import NEW_IMAGE, complete
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from pages import Reading, blocks
+from pages import ROOT, Reading
 from terminal import Terminal
 
 
@@ -45,8 +45,8 @@ async def test_documented_commands_enable_rotate_and_disable_the_operator_member
     async def follow(section: str) -> list[str]:
         return [await asyncio.to_thread(terminal.run, block.text) for block in page.section(section)]
 
-    [resolve] = [block.text for block in blocks(page.page) if "export function resolve" in block.text]
-    world.consortium.constitution = {**world.consortium.constitution, "resolve.js": resolve}
+    files = sorted((ROOT / "operator/ccf_operator/constitution/default").glob("*.js"))
+    world.consortium.constitution = {file.name: file.read_text() for file in files}
     await world.operator()
     await world.open()
     grant()

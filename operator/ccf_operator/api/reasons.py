@@ -86,6 +86,8 @@ class MemberReason(StrEnum):
     NOT_A_MEMBER = "NotAMember"
     RECOVERY_MEMBER = "RecoveryMember"
     REFUSED = "Refused"
+    WOULD_BLOCK_RECOVERY = "WouldBlockRecovery"
+    CONSTITUTION_UNCHECKED = "ConstitutionUnchecked"
 
 
 DOUBTING_REASONS = (Reason.LOSS_DOUBTED, Reason.TWO_SERVICES)

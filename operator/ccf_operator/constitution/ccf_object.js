@@ -29,7 +29,10 @@
     const rows = (method) => {
       if (!governance && !internal)
         throw new TypeError(`Cannot call .${method}() on table ${name}, which governance may not read`);
-      if (!tables.has(name)) tables.set(name, new Map());
+      if (!tables.has(name)) {
+        globalThis.missingTable = name;
+        tables.set(name, new Map());
+      }
       return tables.get(name);
     };
     const writable = (method) => {

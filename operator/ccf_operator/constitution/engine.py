@@ -1,7 +1,8 @@
-"""Runs a constitution's functions like a CCF node does, against the tables of a sample service.
+"""Runs a constitution's functions like a CCF node does, against tables that the caller provides.
 
 It uses QuickJS, the same JavaScript engine as CCF. The time limit works only if the script cannot call Python
-functions, so all values that a node would provide are computed in advance.
+functions, so all values that a node would provide are computed in advance. It does not interrupt native loops, so the
+operator uses this module only through `sandbox`.
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure 
 """Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""
 
 Tables = Mapping[str, Mapping[str, bytes]]
+SINGLE_KEY = "\0" * 8
+"""The key in a table that has only one row."""
 
 
 class Function(StrEnum):
@@ -55,6 +58,8 @@ class Environment:
     """The JSON Web Key of each RSA public key, by PEM."""
     checks_constitutions: bool
     recovering: bool
+    has_all_tables: bool = True
+    """If true, a missing table is empty. Otherwise, a function that reads one is reported as `untried`."""
 
 
 def call(source: str, function: Function, arguments: list[Any], found: Environment) -> Any:
@@ -67,6 +72,9 @@ def call(source: str, function: Function, arguments: list[Any], found: Environme
         answer = context.eval(f"JSON.stringify(constitution.{function}(...{json.dumps(arguments)}))")
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None
+    finally:
+        if not found.has_all_tables and (missing := context.eval("globalThis.missingTable")):
+            raise Thrown(f"{_UNTRIED}{missing}")
     return None if answer is None else json.loads(answer)
 
 

@@ -25,6 +25,7 @@ from ccf_operator.controller.networks.node_monitor import NodeMonitor
 from ccf_operator.controller.networks.reconcile import Decide, Reconciler
 from ccf_operator.controller.networks.reconcile_queue import ReconcileQueue
 from ccf_operator.controller.networks.wake_event import WakeEvent
+from ccf_operator.controller.observe.constitution_poller import EvaluationQueues
 from ccf_operator.controller.observe.observer import Clock, Observer, now
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.operator_member import OperatorMember
@@ -69,6 +70,7 @@ class Operator:
     _backups: Backups | None = None
     _schedules: BackupSchedules | None = None
     _reachability: Reachability = field(init=False)
+    _evaluations: EvaluationQueues = field(init=False, default_factory=EvaluationQueues)
     _awaited: AwaitedConfigMaps | None = None
     _config_map_polling: asyncio.Task[None] | None = None
     _rights: asyncio.Task[None] | None = None
@@ -221,6 +223,7 @@ class Operator:
             notify=wake.set,
             reachability=self._reachability,
             inventory=self.cache.hosts,
+            evaluations=self._evaluations,
         )
         reconciler = Reconciler(
             gateway=self._gateway,

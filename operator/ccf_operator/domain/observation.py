@@ -23,6 +23,7 @@ from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
+from ccf_operator.constitution.opening import Evaluation
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
@@ -416,6 +417,8 @@ class OperatorMemberView:
     problem: MemberReason | None = None
     detail: str = ""
     refused: Mapping[str, str] = field(default_factory=dict)
+    evaluation: Evaluation | None = None
+    """Whether the other members in this observation could open a recovered service, or None if not known yet."""
 
 
 @dataclass(frozen=True)

@@ -148,7 +148,7 @@ class World:
             nodes=nodes,
             constitution={
                 "configMapRef": {"name": f"{NETWORK}-constitution"},
-                "files": ["validate.js", "apply.js", "resolve.js", "actions.js"],
+                "files": list(self.consortium.constitution),
             },
             consensus={"messageTimeout": "100ms", "electionTimeout": "2000ms"},
             ledgerSignatures={"delay": "100ms"},

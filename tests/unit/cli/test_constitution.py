@@ -33,6 +33,7 @@ def sample() -> SampleService:
 
 
 def with_verdict(findings: list[Finding], verdict: Verdict) -> Found:
+    assert all(bool(one.fix) is (one.verdict is not Verdict.WORKS) for one in findings)
     return {(one.action, one.situation) for one in findings if one.verdict is verdict}
 
 
@@ -154,6 +155,7 @@ def test_an_unusable_constitution_fails(
     monkeypatch.setattr("ccf_operator.constitution.engine.SECONDS", 1)
     [found] = try_constitution(source, NEW, sample)
     assert found.verdict is Verdict.FAILS
+    assert found.fix
     assert found.why.partition("SyntaxError")[0] == wording
 
 
@@ -168,6 +170,27 @@ def test_a_proposal_that_stays_open_is_only_a_warning(sample: SampleService) -> 
     found = try_constitution(changed('return "Accepted"', 'return "Open"'), OLD, sample)
     assert with_verdict(found, Verdict.FAILS) == set()
     assert ("remove_node", "open service") in with_verdict(found, Verdict.DOUBTFUL)
+
+
+@pytest.mark.parametrize(
+    ("rule", "warning"),
+    [
+        ("true", "every proposal from any member"),
+        ("isOperator(proposerId)", "every proposal from the operator member"),
+        ('actions[0].name === "set_member"', "set_member from any member"),
+    ],
+)
+def test_control_without_a_vote_is_a_warning(sample: SampleService, rule: str, warning: str) -> None:
+    source = changed("let voters = 0;", f'if ({rule}) return "Accepted"; let voters = 0;')
+    [found] = [one for one in try_constitution(source, OLD, sample) if one.action is None]
+    assert (found.verdict, warning in found.why, bool(found.fix)) == (Verdict.DOUBTFUL, True, True)
+
+
+@pytest.mark.parametrize(("flag", "data"), [("isOperator", None), ("robot", {"robot": True})])
+def test_operator_flag_can_have_another_spelling(sample: SampleService, flag: str, data) -> None:
+    found = try_constitution(changed("is_operator", flag), OLD, make_sample(data))
+    assert found == try_constitution(CONSTITUTION, OLD, sample)
+    assert all(one.action for one in found)
 
 
 def test_ccf_6_cannot_validate_constitutions(sample: SampleService) -> None:
@@ -205,6 +228,11 @@ def test_an_unsupported_version_is_refused(kubectl: Stub, version: str) -> None:
     assert check("--ccf-version", version) == Exit.USAGE
 
 
+@pytest.mark.parametrize(("data", "code"), [("{}", Exit.DONE), ("{", Exit.USAGE), ("[]", Exit.USAGE)])
+def test_operator_data_must_be_a_json_object(kubectl: Stub, data: str, code: Exit) -> None:
+    assert check("--ccf-version", "7.0.6", "--operator-data", data) == code
+
+
 def test_the_version_comes_from_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     raw = phases.network_object(phases.running())
     kubectl.put("ccfnetworks", raw)
@@ -222,4 +250,5 @@ def test_the_version_comes_from_the_network(kubectl: Stub, capsys: pytest.Captur
         "proposedBy": "members",
         "service": "new service",
         "verdict": "works",
+        "fix": None,
     }

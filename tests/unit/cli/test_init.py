@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+import voting_rules
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
@@ -51,6 +52,13 @@ def test_directory_has_safe_settings_and_no_private_key():
     ]
     assert not any(b"-----BEGIN PRIVATE" in content for content in files("bank").values())
     assert len(list(key_directory("bank").glob("*_privk.pem"))) == 7
+
+
+def test_operator_member_gets_the_flag_that_the_constitution_reads():
+    rules = voting_rules.constitution("yes === voters", "!data?.isOperator")
+    Path("rules.js").write_text(rules + "export function apply(proposal, id) {}")
+    assert run([*INIT, "--member=a", "--operator-member", "--constitution=rules.js"]) == Exit.DONE
+    assert written_network()[0].members[-1].data == {"isOperator": True}
 
 
 def test_private_key_in_a_supplied_certificate_file_is_not_copied():

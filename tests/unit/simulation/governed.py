@@ -11,6 +11,7 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
+from ccf_operator.constitution.opening import POSSIBLE
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.observation import Observation, OperatorMemberView
@@ -62,7 +63,9 @@ class GovernedHistory(History):
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         self.recorded = self.status.high_water_mark
-        observation = replace(super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER))
+        observation = replace(
+            super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER, evaluation=POSSIBLE)
+        )
         whom = governance_target(observation)
         pod = self.cluster.pods.get(whom.name) if whom is not None else None
         if pod is None or not self.responds_to_operator(pod) or pod.process is None:

@@ -97,8 +97,13 @@ async def ask_join_policy(
     return await _ask(_read_join_policy, host, port, expected_node_id, timeout, NO_REUSE)
 
 
+async def ask_constitution(host: str, port: int, *, expected_node_id: str) -> GovernanceState:
+    """Read only the constitution, in the same way as `ask_governance`."""
+    return await _ask(_read_constitution, host, port, expected_node_id, seconds=10.0, pool=NO_REUSE)
+
+
 async def _ask(
-    read: Callable[[Records], AsyncIterator[GovernanceState]],
+    read: Callable[[_Node], AsyncIterator[GovernanceState]],
     host: str,
     port: int,
     expected_node_id: str,
@@ -116,6 +121,10 @@ async def _ask(
         failure = node.failure(error, seconds)
         return replace(state, problem=str(failure), unusable=(failure, *state.unusable))
     return state
+
+
+async def _read_constitution(node: _Node) -> AsyncIterator[GovernanceState]:
+    yield GovernanceState(constitution=await node.text("/gov/service/constitution"))
 
 
 async def _read_join_policy(records: Records) -> AsyncIterator[GovernanceState]:
@@ -155,6 +164,9 @@ class _Node:
 
     async def get(self, path: str) -> object:
         return (await self._ask(path, 200)).json()
+
+    async def text(self, path: str) -> str:
+        return (await self._ask(path, 200)).text.decode(errors="replace")
 
     async def exists(self, path: str) -> bool:
         return (await self._ask(path, 200, 404)).status == 200

@@ -73,5 +73,7 @@ class GovernanceState:
     service_status: str | None = None
     snp_host_data: frozenset[str] = frozenset()
     """The SEV-SNP host data with which nodes can join. Only `ask_join_policy` reads it."""
+    constitution: str = ""
+    """The source of the constitution. Only `ask_constitution` reads it."""
     unusable: tuple[UnusableAnswer, ...] = ()
     """The failed request that stopped the poll, if any, and each enum value that this operator does not know."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated
 
@@ -44,6 +46,10 @@ Running = Annotated[
         autocompletion=completion_words.networks,
     ),
 ]
+OperatorData = Annotated[
+    str | None,
+    typer.Option(metavar="JSON", help="Data of the operator member. By default, is_operator and isOperator are true."),
+]
 
 _MARKS = {Verdict.WORKS: Text("✓", "good"), Verdict.DOUBTFUL: Text("!", "warn"), Verdict.FAILS: Text("✗", "bad")}
 
@@ -56,6 +62,7 @@ async def check(
     ccf_version: Wanted = None,
     network: Running = None,
     url: Url = None,
+    operator_data: OperatorData = None,
     output: Output = Format.TEXT,
 ) -> None:
     """Report the actions that would fail with a constitution.
@@ -70,7 +77,7 @@ async def check(
     if url is not None:
         url = checked_url(url, [*kubectl.flags, *(["--network"] if network is not None else [])])
     version = await _version(kubectl, ccf_version, network, url)
-    findings = try_constitution(source, version, make_sample())
+    findings = try_constitution(source, version, make_sample(_member_data(operator_data)))
     failing = sum(one.verdict is Verdict.FAILS for one in findings)
     if output is Format.TEXT:
         print_sections(console(), titled(f"Results for CCF {version}", *_sections(findings)))
@@ -82,6 +89,15 @@ async def check(
             f"The constitution failed {counted(failing, 'check')}.",
             "Fix the constitution and check it again before you propose it or start a service with it.",
         )
+
+
+def _member_data(text: str | None) -> dict[str, object] | None:
+    if text is None:
+        return None
+    with suppress(ValueError, RecursionError):
+        if isinstance(data := json.loads(text), dict):
+            return data
+    raise Failure(Exit.USAGE, "--operator-data is not a JSON object.", 'Use a value such as {"role": "operator"}.')
 
 
 async def _version(kubectl: Kubectl, wanted: str | None, network: str | None, url: str | None) -> CCFVersion:
@@ -115,9 +131,17 @@ def _sections(findings: list[Finding]) -> list[RenderableType]:
     for one in findings:
         if one.action is not None and one.situation is not None:
             rows = tables.setdefault(one.situation[0].upper() + one.situation[1:], Rows("", "action", "result"))
-            rows.add(_MARKS[one.verdict], one.action, one.why)
-    general = [marked(str(_MARKS[one.verdict]), one.why, "bad") for one in findings if one.action is None]
+            rows.add(_MARKS[one.verdict], one.action, _explained(one))
+    general = [
+        marked(str(_MARKS[one.verdict]), _explained(one), str(_MARKS[one.verdict].style))
+        for one in findings
+        if one.action is None
+    ]
     return [*general, *(titled(situation, rows) for situation, rows in tables.items())]
+
+
+def _explained(finding: Finding) -> str:
+    return f"{finding.why} Fix: {finding.fix}" if finding.fix else finding.why
 
 
 def _document(finding: Finding) -> dict[str, str | None]:
@@ -127,4 +151,5 @@ def _document(finding: Finding) -> dict[str, str | None]:
         "service": finding.situation,
         "verdict": finding.verdict,
         "reason": finding.why,
+        "fix": finding.fix,
     }

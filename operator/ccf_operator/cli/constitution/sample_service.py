@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
@@ -20,9 +21,9 @@ from cryptography.x509.oid import NameOID
 
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
-from ccf_operator.constitution.engine import Tables
+from ccf_operator.constitution.engine import SINGLE_KEY, Tables
+from ccf_operator.constitution.opening import OPERATOR_FLAGS
 
-_SINGLE_KEY = "\0" * 8
 PROPOSAL = "5a" * 32
 """This is the ID of the proposal under test."""
 NODE, JOINER = "a1" * 32, "b2" * 32
@@ -61,6 +62,7 @@ class SampleService:
     operator: str
     newcomer: str
     encryption_key: str
+    operator_data: Mapping[str, Any]
 
     @property
     def ids(self) -> dict[str, str]:
@@ -80,7 +82,7 @@ class SampleService:
         """Return the CCF tables that a constitution can read, in their current format (CCF facts §6)."""
         recovers = {member_id(pem): pem for pem in self.members}
         everybody = {**recovers, member_id(self.operator): self.operator}
-        data = {member_id(self.operator): {"is_operator": True}}
+        data = {member_id(self.operator): self.operator_data}
         own = {"status": MemberStatus.ACTIVE}
         info = {
             "cert": self.service,
@@ -99,11 +101,11 @@ class SampleService:
             "gov.members.acks": {one: _json({"state_digest": "00" * 32}) for one in everybody},
             "gov.nodes.info": {node: _json(_node(status)) for node, status in nodes.items()},
             "gov.nodes.endorsed_certificates": {NODE: self.service.encode()},
-            "gov.service.info": {_SINGLE_KEY: _json(info)},
-            "gov.service.config": {_SINGLE_KEY: _json({"recovery_threshold": 1, **limits})},
-            "gov.service.previous_service_identity": {_SINGLE_KEY: _json(self.previous)},
+            "gov.service.info": {SINGLE_KEY: _json(info)},
+            "gov.service.config": {SINGLE_KEY: _json({"recovery_threshold": 1, **limits})},
+            "gov.service.previous_service_identity": {SINGLE_KEY: _json(self.previous)},
             "gov.proposals_info": {PROPOSAL: _json(proposal)},
-            "internal.signatures": {_SINGLE_KEY: _json({"root": "00" * 32, "view": 2, "seqno": 9})},
+            "internal.signatures": {SINGLE_KEY: _json({"root": "00" * 32, "view": 2, "seqno": 9})},
         }
         if not situation.recovering:
             del tables["gov.service.previous_service_identity"]
@@ -112,8 +114,8 @@ class SampleService:
         return {f"public:ccf.{name}": rows for name, rows in tables.items()}
 
 
-def make_sample() -> SampleService:
-    """Create a sample service with new keys."""
+def make_sample(operator_data: Mapping[str, Any] | None = None) -> SampleService:
+    """Create a sample service with new keys. By default, its operator member has every well-known flag."""
     encryption = rsa.generate_private_key(65537, 2048).public_key()
     return SampleService(
         service=_certificate("CCF Service"),
@@ -122,6 +124,7 @@ def make_sample() -> SampleService:
         operator=_certificate("operator"),
         newcomer=_certificate("newcomer"),
         encryption_key=encryption.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo).decode(),
+        operator_data=dict.fromkeys(OPERATOR_FLAGS, True) if operator_data is None else operator_data,
     )
 
 

@@ -24,8 +24,12 @@ from ccf_operator.model.plurals import counted
 _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APPLY: (2, 2)}
 """These are the minimum and maximum parameter counts that CCF accepts."""
 _DECISIONS = tuple(VotingState)
-_OBSOLETE = ("trust_node", "retire_node", "new_node_code")
-"""CCF's sample constitution lets operators pass these actions, but no CCF version in use defines them."""
+_OBSOLETE = {
+    "trust_node": ActionName.TRANSITION_NODE_TO_TRUSTED,
+    "retire_node": ActionName.REMOVE_NODE,
+    "new_node_code": "add_snp_measurement",
+}
+"""The actions that CCF's sample lets operators pass although no CCF version in use has them, and their successors."""
 _OPTIONAL = (
     ActionName.SET_MEMBER,
     ActionName.SET_MEMBER_DATA,
@@ -59,21 +63,25 @@ class Proposer(StrEnum):
 
 @dataclass(frozen=True)
 class Finding:
-    """Holds the result of testing an action, with the reason. `action` is None if the entire constitution fails."""
+    """Holds the result of testing an action, with the reason.
+
+    `action` is None for a finding about the entire constitution. Every verdict except WORKS has a `fix`.
+    """
 
     verdict: Verdict
     why: str
     action: str | None = None
     proposer: Proposer | None = None
     situation: Situation | None = None
+    fix: str | None = None
 
 
 class _Refused(Exception):
     """Reports that an action fails or may fail, depending on `verdict`."""
 
-    def __init__(self, why: str, verdict: Verdict = Verdict.FAILS) -> None:
+    def __init__(self, why: str, fix: str, verdict: Verdict = Verdict.FAILS) -> None:
         super().__init__(why)
-        self.verdict = verdict
+        self.fix, self.verdict = fix, verdict
 
 
 def try_constitution(source: str, version: CCFVersion, sample: SampleService) -> list[Finding]:
@@ -82,12 +90,13 @@ def try_constitution(source: str, version: CCFVersion, sample: SampleService) ->
     try:
         trial.check_exports()
     except _Refused as refused:
-        return [Finding(refused.verdict, str(refused))]
+        return [Finding(refused.verdict, str(refused), fix=refused.fix)]
     return [
         *trial.needed(),
         *trial.code_upgrade_actions(),
         *trial.refused_while_recovering(),
         *trial.obsolete_actions(),
+        *trial.missing_votes(),
     ]
 
 
@@ -103,14 +112,17 @@ class _Trial:
         try:
             found = parameters(self._source, self._environment(Situation.OPEN))
         except Thrown as thrown:
-            raise _Refused(f"The constitution cannot be evaluated: {thrown}") from thrown
+            fix = "Correct this error, and pass each file once, in the order in which the service loads them."
+            raise _Refused(f"The constitution cannot be evaluated: {thrown}", fix) from thrown
         for function, (fewest, most) in _PARAMETERS.items():
             count = found[function]
             if count is None:
-                raise _Refused(f"The constitution does not export the function {function}().")
+                fix = f"Export {function}(), or add the file that does."
+                raise _Refused(f"The constitution does not export the function {function}().", fix)
             if not fewest <= count <= most:
                 raise _Refused(
-                    f"CCF calls {function}() with {counted(most, 'argument')}, but the function declares {count}."
+                    f"CCF calls {function}() with {counted(most, 'argument')}, but the function declares {count}.",
+                    f"Declare {function}() with {counted(most, 'parameter')}.",
                 )
 
     def needed(self) -> Iterator[Finding]:
@@ -118,7 +130,7 @@ class _Trial:
         sample = self._sample
         opening = actions.transition_service_to_open(sample.service)
         reopening = actions.transition_service_to_open(sample.service, sample.previous)
-        adding = actions.set_member(sample.newcomer, member_data={"is_operator": True})
+        adding = actions.set_member(sample.newcomer, member_data=sample.operator_data)
         yield self._try(opening, Proposer.MEMBERS, Situation.NEW)
         yield self._try(reopening, Proposer.OPERATOR, Situation.RECOVERED)
         for action in (
@@ -131,7 +143,7 @@ class _Trial:
             yield self._try(action, Proposer.OPERATOR, Situation.OPEN)
         for action in (
             adding,
-            actions.set_member_data(self._operator, {"is_operator": True}),
+            actions.set_member_data(self._operator, sample.operator_data),
             actions.remove_member(member_id(sample.members[-1])),
             actions.set_recovery_threshold(2),
             {"name": ActionName.SET_CONSTITUTION.value, "args": {"constitution": self._source}},
@@ -170,13 +182,32 @@ class _Trial:
 
     def obsolete_actions(self) -> Iterator[Finding]:
         """Find obsolete actions that the constitution lets an operator pass but does not define."""
-        if self._may_operator_pass({"name": _UNKNOWN, "args": {}}):
+        if self._passes_without_votes({"name": _UNKNOWN, "args": {}}, self._operator):
             return
         for name in _OBSOLETE:
             action = {"name": name, "args": {}}
-            if self._may_operator_pass(action) and self._refusal(action, Situation.OPEN) is not None:
+            if self._passes_without_votes(action, self._operator) and self._refusal(action, Situation.OPEN) is not None:
                 why = "resolve() lets operators pass this action, but the constitution does not define it."
-                yield Finding(Verdict.FAILS, why, name, Proposer.OPERATOR, Situation.OPEN)
+                fix = f"Replace {name} with {_OBSOLETE[name]} in resolve(), or remove it."
+                yield Finding(Verdict.FAILS, why, name, Proposer.OPERATOR, Situation.OPEN, fix)
+
+    def missing_votes(self) -> Iterator[Finding]:
+        """Warn if one member can take control of the service without a vote."""
+        powers: tuple[Action, ...] = (
+            {"name": ActionName.SET_CONSTITUTION.value, "args": {"constitution": self._source}},
+            actions.set_member(self._sample.newcomer, self._sample.encryption_key),
+            actions.set_recovery_threshold(1),
+            actions.add_snp_host_data("ab" * 32),
+        )
+        for who, proposer in ("any member", self._everybody[0]["member_id"]), ("the operator member", self._operator):
+            passed = [one["name"] for one in powers if self._passes_without_votes(one, proposer)]
+            if passed:
+                unlisted = self._passes_without_votes({"name": _UNKNOWN, "args": {}}, proposer)
+                what = "every proposal" if unlisted and len(passed) == len(powers) else ", ".join(passed)
+                why = f"resolve() accepts {what} from {who} without a vote."
+                fix = "Unless the service is only for tests, make resolve() return Open until enough members vote."
+                yield Finding(Verdict.DOUBTFUL, why, fix=fix)
+                return
 
     def _try(self, action: Action, proposer: Proposer, situation: Situation) -> Finding:
         try:
@@ -184,20 +215,25 @@ class _Trial:
             decided = self._resolve(action, situation, self._everybody[0]["member_id"], self._everybody)
             if decided != VotingState.ACCEPTED:
                 raise _Refused(
-                    f"resolve() returns {decided} even if all members vote for the action.", Verdict.DOUBTFUL
+                    f"resolve() returns {decided} even if all members vote for the action.",
+                    "Make resolve() accept the members' votes without counting the operator member, which never votes.",
+                    Verdict.DOUBTFUL,
                 )
             self._resolve(action, situation, self._operator, [])
             self._call(Function.APPLY, [_proposal(action), PROPOSAL], situation)
         except _Refused as refused:
-            verdict, why = refused.verdict, str(refused)
+            verdict, why, fix = refused.verdict, str(refused), refused.fix
             if self._is_missing(action, situation):
                 why = "The constitution does not define this action."
+                fix = "Add the action to validate() and apply()."
                 verdict = Verdict.DOUBTFUL if action["name"] in _OPTIONAL else Verdict.FAILS
             elif situation is Situation.COSE_ONLY:
                 verdict = Verdict.DOUBTFUL  # few services sign with COSE only
-            return Finding(verdict, why, action["name"], proposer, situation)
-        alone = proposer is Proposer.OPERATOR and self._may_operator_pass(action, situation)
+            return Finding(verdict, why, action["name"], proposer, situation, fix)
+        alone = proposer is Proposer.OPERATOR and self._passes_without_votes(action, self._operator, situation)
         why = "Passes if the operator proposes it." if alone else "Passes if the members vote for it."
+        if self._passes_without_votes(action, self._everybody[0]["member_id"], situation):
+            why = "Passes if any member proposes it."
         return Finding(Verdict.WORKS, why, action["name"], proposer, situation)
 
     def _try_refusal(self, action: Action) -> Finding:
@@ -206,9 +242,10 @@ class _Trial:
             refused = self._refusal(action, situation)
             if refused is None:
                 why = f"CCF {self._version} requires the constitution to refuse this action."
-                return Finding(Verdict.FAILS, why, action["name"], Proposer.MEMBERS, situation)
+                fix = "Make apply() throw for it while the service is Recovering or WaitingForRecoveryShares."
+                return Finding(Verdict.FAILS, why, action["name"], Proposer.MEMBERS, situation, fix)
             if refused.verdict is Verdict.DOUBTFUL:
-                return Finding(refused.verdict, str(refused), action["name"], Proposer.MEMBERS, situation)
+                return Finding(refused.verdict, str(refused), action["name"], Proposer.MEMBERS, situation, refused.fix)
         why = "Refused, as required."
         return Finding(Verdict.WORKS, why, action["name"], Proposer.MEMBERS, Situation.RECOVERED)
 
@@ -221,9 +258,9 @@ class _Trial:
             return refused
         return None
 
-    def _may_operator_pass(self, action: Action, situation: Situation = Situation.OPEN) -> bool:
+    def _passes_without_votes(self, action: Action, proposer: object, situation: Situation = Situation.OPEN) -> bool:
         try:
-            return self._resolve(action, situation, self._operator, []) == VotingState.ACCEPTED
+            return self._resolve(action, situation, proposer, []) == VotingState.ACCEPTED
         except _Refused:
             return False
 
@@ -245,14 +282,20 @@ class _Trial:
     def _validate(self, action: Action, situation: Situation) -> None:
         found = self._call(Function.VALIDATE, [_proposal(action)], situation)
         if not isinstance(found, dict) or "valid" not in found:
-            raise _Refused('validate() must return an object in the form {"valid": ..., "description": ...}.')
+            raise _Refused(
+                'validate() must return an object in the form {"valid": ..., "description": ...}.',
+                "Return such an object for every proposal.",
+            )
         if not found["valid"]:
             raise self._refused(Function.VALIDATE, str(found.get("description")))
 
     def _resolve(self, action: Action, situation: Situation, proposer: object, votes: Sequence[object]) -> str:
         found = self._call(Function.RESOLVE, [_proposal(action), proposer, votes, PROPOSAL], situation)
         if found not in _DECISIONS:
-            raise _Refused(f"resolve() returns {json.dumps(found)}, but it must return one of {', '.join(_DECISIONS)}.")
+            raise _Refused(
+                f"resolve() returns {json.dumps(found)}, but it must return one of {', '.join(_DECISIONS)}.",
+                "Return one of these states for every proposal.",
+            )
         return str(found)
 
     def _call(self, function: Function, arguments: list[object], situation: Situation) -> object:
@@ -264,8 +307,10 @@ class _Trial:
     @staticmethod
     def _refused(function: Function, reason: str) -> _Refused:
         if (name := untried(reason)) is not None:
-            return _Refused(f"{function}() calls {name}, which the plugin cannot test.", Verdict.DOUBTFUL)
-        return _Refused(f"{function}() failed: {reason.splitlines()[0] if reason else 'no reason given'}")
+            fix = "Try the action on a test network."
+            return _Refused(f"{function}() calls {name}, which the plugin cannot test.", fix, Verdict.DOUBTFUL)
+        fix = f"Correct how {function}() handles this action."
+        return _Refused(f"{function}() failed: {reason.splitlines()[0] if reason else 'no reason given'}", fix)
 
     def _environment(self, situation: Situation) -> Environment:
         return Environment(

@@ -11,6 +11,7 @@ import yaml
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.constitution.opening import OPERATOR_FLAGS
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
 
@@ -79,6 +80,12 @@ class Blueprint:
         return next((member for member in self.members if member.is_operator), None)
 
     @property
+    def operator_flag(self) -> str:
+        """The key in member data with which the constitution marks an operator."""
+        source = "\n".join(self.constitution.values())
+        return next((flag for flag in OPERATOR_FLAGS if flag in source), OPERATOR_FLAGS[0])
+
+    @property
     def operator_secret(self) -> str:
         """The name of the Secret with the operator member's key."""
         return f"{self.name}-operator"
@@ -104,7 +111,7 @@ def network_manifest(blueprint: Blueprint) -> Object:
         spec["command"] = list(blueprint.command)
     if blueprint.pull_secrets:
         spec["imagePullSecrets"] = [{"name": secret} for secret in dict.fromkeys(blueprint.pull_secrets)]
-    spec["members"] = [_member_spec(member, f"{name}-members") for member in blueprint.members]
+    spec["members"] = [_member_spec(member, f"{name}-members", blueprint.operator_flag) for member in blueprint.members]
     spec["constitution"] = {"configMapRef": {"name": f"{name}-constitution"}, "files": list(blueprint.constitution)}
     spec["recoveryThreshold"] = blueprint.threshold
     if blueprint.operator is not None:
@@ -121,9 +128,9 @@ def network_manifest(blueprint: Blueprint) -> Object:
     return {"apiVersion": labels.API_VERSION, "kind": labels.KIND, "metadata": metadata, "spec": spec}
 
 
-def _member_spec(member: InitialMember, config_map: str) -> Object:
+def _member_spec(member: InitialMember, config_map: str, operator_flag: str) -> Object:
     keys = {field: {"configMapKeyRef": {"name": config_map, "key": key}} for field, (key, _) in member.files.items()}
-    return {"name": member.name, **keys, **({"data": {"is_operator": True}} if member.is_operator else {})}
+    return {"name": member.name, **keys, **({"data": {operator_flag: True}} if member.is_operator else {})}
 
 
 def directory_files(blueprint: Blueprint) -> dict[str, str]:

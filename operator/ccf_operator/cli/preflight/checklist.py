@@ -281,13 +281,15 @@ class Checklist:
         started = status.service.certificate is not None
         files = members.judge_files(spec, config_maps, started=started)
         if not started:
-            return [files, members.judge_initial_shares(spec)]
+            return [files, members.judge_initial_shares(spec), await members.judge_initial_votes(spec, config_maps)]
         try:
-            people, threshold = await self.cluster.consortium(network.namespace, network.name, self.route)
+            people, consortium, source = await self.cluster.consortium(network.namespace, network.name, self.route)
         except Failure as failure:
             result = Result.FAILURE if failure.code is Exit.UNSAFE else Result.SKIPPED
-            return [files, Finding(members.SHARES, result, failure.why, failure.fix)]
-        return [files, members.judge_shares(people, threshold)]
+            return [files, *(Finding(it, result, failure.why, failure.fix) for it in (members.SHARES, members.VOTES))]
+        operator = status.operator_member.member_id if status.operator_member is not None else None
+        votes = await members.judge_votes(spec, source, replace(consortium, operator=operator))
+        return [files, members.judge_shares(people, consortium.recovery_threshold), votes]
 
     async def _recovery(self, spec: CCFNetworkSpec) -> list[Finding]:
         findings = recovery.judge_mode(spec.recovery)

@@ -1,20 +1,25 @@
-"""Judges the members' files, and whether the members hold enough recovery shares."""
+"""Judges the members' files, their recovery shares, and whether they could open a recovered service."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from ccf_operator.api.spec import CCFNetworkSpec, RecoveryRole
+from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.governance.consortium import ConsortiumMember
 from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.constitution import sandbox
+from ccf_operator.constitution.opening import Consortium, Member, Outcome
 from ccf_operator.domain.spec_references import Data, config_map_data, resolve
 
-FILES, SHARES = "members.files", "members.shares"
+FILES, SHARES, VOTES = "members.files", "members.shares", "members.votes"
 
 _RESULTS = {"good": Result.PASS, "warn": Result.WARNING, "bad": Result.FAILURE}
+_OUTCOMES = {Outcome.POSSIBLE: Result.PASS, Outcome.BLOCKED: Result.FAILURE, Outcome.IMPOSSIBLE: Result.FAILURE}
 
 
 def judge_files(spec: CCFNetworkSpec, config_maps: Mapping[str, Object | Refused | None], *, started: bool) -> Finding:
@@ -57,8 +62,7 @@ def judge_initial_shares(spec: CCFNetworkSpec) -> Finding:
         for one in spec.members
         if one.encryption_public_key is not None
     ]
-    threshold = spec.recovery_threshold or max(sum(one.takes_part_in_recovery for one in spec.members), 1)
-    found = judge_shares(people, threshold)
+    found = judge_shares(people, _initial_threshold(spec))
     fix = "Add members with an encryptionPublicKey, and set spec.recoveryThreshold below their number."
     return found if found.result is Result.PASS else Finding(SHARES, found.result, found.message, fix)
 
@@ -69,3 +73,37 @@ def judge_shares(people: Sequence[ConsortiumMember], threshold: int | None) -> F
     if found.style not in _RESULTS:
         return Finding(SHARES, Result.SKIPPED, found.summary, "Run the check again when the service is open.")
     return Finding(SHARES, _RESULTS[found.style], found.summary, found.fix)
+
+
+async def judge_initial_votes(spec: CCFNetworkSpec, config_maps: Mapping[str, Object | Refused | None]) -> Finding:
+    """Evaluate the constitution of a service that does not exist yet, assuming that its voters become active."""
+    if spec.restore is not None:
+        return replace(judge_initial_shares(spec), id=VOTES)
+    files = resolve(spec, {name: checked_data(raw) for name, raw in config_maps.items() if isinstance(raw, dict)})
+    if files.problems:
+        return Finding(VOTES, Result.SKIPPED, "The constitution or a member's file is unusable.", f"Resolve {FILES}.")
+    listed = (
+        Member(member_id(it.certificate), False, it.certificate, it.encryption_public_key, it.recovery_role, it.data)
+        for it in files.members
+    )
+    members = tuple(replace(one, active=not one.operator_marks) for one in listed)
+    source = "\n".join(text for _, text in files.constitution)
+    return await judge_votes(spec, source, Consortium(members, None, _initial_threshold(spec)))
+
+
+async def judge_votes(spec: CCFNetworkSpec, source: str, consortium: Consortium) -> Finding:
+    """Judge whether the constitution lets the members open a recovered service.
+
+    The check reads no Secret. Until the operator reports its member, the likeliest one without a share is assumed.
+    """
+    candidates, assumption = [one for one in consortium.members if one.encryption_key is None], ""
+    if spec.governance.operator_member is not None and consortium.operator is None and candidates:
+        likeliest = max(candidates, key=lambda one: (bool(one.operator_marks), not one.active))
+        consortium = replace(consortium, operator=likeliest.id)
+        assumption = f" The check assumes that {likeliest.id[:8]}… is the operator member."
+    found = await sandbox.evaluate(source, consortium)
+    return Finding(VOTES, _OUTCOMES.get(found.outcome, Result.WARNING), found.message + assumption, found.fix or None)
+
+
+def _initial_threshold(spec: CCFNetworkSpec) -> int:
+    return spec.recovery_threshold or max(sum(one.takes_part_in_recovery for one in spec.members), 1)

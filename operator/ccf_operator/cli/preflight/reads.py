@@ -7,6 +7,7 @@ import json
 import re
 from dataclasses import dataclass, field
 
+from ccf_operator.ccf.governance.parsing import parse_members, parse_service_info
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.operator_pods import Lookup, OperatorPod, find_operator
@@ -15,6 +16,8 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium
 from ccf_operator.cli.governance.consortium import ConsortiumMember
 from ccf_operator.cli.preflight.findings import Refused
+from ccf_operator.constitution.opening import Consortium
+from ccf_operator.constitution.sandbox import members_of
 from ccf_operator.model import labels
 
 _CONCURRENT_REQUESTS = 6
@@ -89,13 +92,19 @@ class Cluster:
         """Return the object as the API server would store it after `kubectl apply`."""
         return await self._json(manifest["metadata"]["namespace"], "apply", *_DRY_RUN, manifest=manifest)
 
-    async def consortium(self, namespace: str, name: str, route: Route) -> tuple[list[ConsortiumMember], int | None]:
-        """Return the members and the recovery threshold that a service reports. Raises Failure."""
+    async def consortium(
+        self, namespace: str, name: str, route: Route
+    ) -> tuple[list[ConsortiumMember], Consortium, str]:
+        """Return the named members, the consortium and the constitution that a service reports. Raises Failure."""
         kubectl = self.kubectl.within(namespace)
         async with open_session(kubectl, name, connectivity=route) as session:
             session.require_safe()
             people = await consortium.members(session)
-            return people, (await session.get("/gov/service/info")).get("configuration", {}).get("recoveryThreshold")
+            _, threshold = await session.read("/gov/service/info", parse_service_info)
+            members = members_of(await session.read("/gov/service/members", parse_members))
+            with session.explaining_errors():
+                source = (await session.client.read("/gov/service/constitution")).content.decode(errors="replace")
+            return people, Consortium(members, None, threshold), source
 
     async def _json(self, namespace: str, *arguments: str, manifest: Object | None = None) -> Object | Refused:
         try:

@@ -26,6 +26,7 @@ from ccf_operator.ccf.governance.state import GovernanceState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.contract.layout import POLICY_FILE
 from ccf_operator.controller.network_object import is_deleting, network_ref, spec_of, status_of
+from ccf_operator.controller.observe.constitution_poller import ConstitutionPoller, EvaluationQueues
 from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
@@ -39,6 +40,7 @@ from ccf_operator.domain.cluster.deletions import may_be_going
 from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.effects import NodeRequest, PublishEvent
 from ccf_operator.domain.governance.members import governance_target
+from ccf_operator.domain.governance.operator_member import is_settled
 from ccf_operator.domain.membership.known_to_primary import names_to_resolve
 from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.nodes.durability import may_be_in_page_cache
@@ -124,8 +126,9 @@ class Observer:
         notify: Callable[[], None] = lambda: None,
         reachability: Reachability | None = None,
         inventory: HostInventory | None = None,
+        evaluations: EvaluationQueues | None = None,
     ) -> None:
-        """Create the observer. The observers of all networks share one `reachability` and one `inventory`.
+        """Create the observer. The observers of all networks share `reachability`, `inventory` and `evaluations`.
 
         `notify` is called when a background read finds something that needs another reconcile.
         """
@@ -138,6 +141,7 @@ class Observer:
         self.sync_poller = SyncPoller(notify)
         self._governance_poller = GovernancePoller(ask_governance, notify)
         self._join_policy_poller = GovernancePoller(reader.ask_join_policy, notify)
+        self._constitution_poller = ConstitutionPoller(evaluations or EvaluationQueues(), notify)
         self._name_resolver = NameResolver(notify)
         self._event_reader = EventReader(gateway.list_events_about, notify)
         self._probe_reader = ProbeReader(gateway.read_log, notify)
@@ -280,6 +284,7 @@ class Observer:
             probes=self._probe_reader.latest(network.namespace, pods.values(), network.uid),
             events=self._event_reader.latest(network.namespace, _stuck(partial, pods)),
             governance=governance,
+            operator_member=self._with_evaluation(partial, governance),
             allowed_host_data=join_policy.snp_host_data if join_policy is not None else frozenset(),
             share_reports=share_reports,
         )
@@ -307,6 +312,17 @@ class Observer:
 
     async def _governance(self, observation: Observation) -> GovernanceState | None:
         return await self._governance_poller.answers(_target(observation, governance_target(observation)))
+
+    def _with_evaluation(self, observation: Observation, state: GovernanceState | None) -> OperatorMemberView | None:
+        view = observation.operator_member
+        if view is None or view.member_id is None or state is None or state.problem:
+            return view
+        node = governance_target(observation)
+        if node is None or (primary := _target(observation, node)) is None:
+            return view
+        commit, settled = observation.answers[node.name].commit, is_settled(observation.status)
+        found = self._constitution_poller.latest(primary, commit, state, view.member_id, is_settled=settled)
+        return replace(view, evaluation=found)
 
     async def _share_reports(self, observation: Observation) -> tuple[ShareReport, ...]:
         attempt = observation.status.attempt

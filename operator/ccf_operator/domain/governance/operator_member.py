@@ -5,11 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ccf_operator.api.reasons import MemberReason
-from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.status import Condition, NetworkStatus
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState
 from ccf_operator.ccf.states import MemberStatus
+from ccf_operator.constitution.opening import Evaluation, Outcome
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import OperatorMemberView
+
+MEMBERS_CANNOT_OPEN = "MembersCannotOpen"
+"""The reason of the Recoverable condition if the constitution would not let the members open a recovered service."""
+_WARNING = " Warning: "
 
 
 @dataclass(frozen=True)
@@ -52,12 +57,62 @@ def _check_membership(status: NetworkStatus, view: OperatorMemberView, state: Go
             f"Member {title} has an encryption key, so it can hold a recovery share. Give the operator a member "
             "without an encryption key.",
         )
+    if member.status == MemberStatus.ACCEPTED and (withheld := _withheld(title, view.evaluation)) is not None:
+        return withheld
     if (refusal := _refusal(status)) is not None:
         return MemberStanding(MemberReason.REFUSED, refusal, member)
     if member.status == MemberStatus.ACCEPTED:
         message = f"Member {title} is not active because it has not acknowledged the service's state yet."
         return MemberStanding(MemberReason.NOT_ACTIVE, message, member)
-    return MemberStanding(MemberReason.USABLE, f"The operator submits proposals as member {title}.", member)
+    # An active member is counted whether or not the operator uses it, so no evaluation makes it unusable.
+    message = f"The operator submits proposals as member {title}.{_warning(status, view.evaluation)}"
+    return MemberStanding(MemberReason.USABLE, message, member)
+
+
+def _withheld(title: str, found: Evaluation | None) -> MemberStanding | None:
+    """Return why the operator must not activate its member now, or None if it may."""
+    if found is None:
+        message = f"The operator evaluates the constitution before it activates member {title}."
+        return MemberStanding(MemberReason.NOT_ACTIVE, message)
+    if found.may_activate:
+        return None
+    message = f"The operator does not activate member {title}. {found.message} {found.fix}"
+    if found.outcome is Outcome.BLOCKED:
+        return MemberStanding(MemberReason.WOULD_BLOCK_RECOVERY, message)
+    override = "To activate the member yourself, use its key with: kubectl ccf ack"
+    return MemberStanding(MemberReason.CONSTITUTION_UNCHECKED, f"{message} {override}")
+
+
+def _warning(status: NetworkStatus, found: Evaluation | None) -> str:
+    """Return the warning about an active member. Without a result, as after a restart, keep the previous one."""
+    if found is None or found.outcome is Outcome.NOT_RUN:
+        before = _with_reason(status, MemberReason.USABLE)
+        return "".join(before.message.partition(_WARNING)[1:]) if before is not None else ""
+    return "" if found.outcome is Outcome.POSSIBLE else f"{_WARNING}{found.message} {found.fix}"
+
+
+def is_settled(status: NetworkStatus) -> bool:
+    """Return whether the status shows a usable operator member and no finding about the constitution."""
+    return _with_reason(status, MemberReason.USABLE) is not None and not _warning(status, None)
+
+
+def opening_problem(context: ReadOnlyContext) -> str | None:
+    """Return why the members could not open a recovered service. Without a result, keep the previous answer."""
+    view, state = context.observation.operator_member, context.observation.governance
+    if view is None:
+        return None
+    if state is None or (found := view.evaluation) is None or found.outcome is Outcome.NOT_RUN:
+        before = _with_reason(context.status, MEMBERS_CANNOT_OPEN)
+        return before.message if before is not None else None
+    is_active = any(one.member_id == view.member_id and one.status == MemberStatus.ACTIVE for one in state.members)
+    if found.outcome is Outcome.BLOCKED and is_active:
+        vote = f"If a proposal needs the vote of the operator member, vote with the key in Secret {view.secret}."
+        return f"{found.message} {found.fix} {vote}"
+    return f"{found.message} {found.fix}" if found.outcome is Outcome.IMPOSSIBLE else None
+
+
+def _with_reason(status: NetworkStatus, reason: str) -> Condition | None:
+    return next((one for one in status.conditions if one.reason == reason), None)
 
 
 def _refusal(status: NetworkStatus) -> str | None:

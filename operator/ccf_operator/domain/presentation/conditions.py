@@ -29,7 +29,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
-from ccf_operator.domain.governance.operator_member import member_standing
+from ccf_operator.domain.governance.operator_member import MEMBERS_CANNOT_OPEN, member_standing, opening_problem
 from ccf_operator.domain.nodes.records import receives_traffic
 from ccf_operator.domain.nodes.scrubbing import (
     damaged_spare_volumes,
@@ -151,7 +151,9 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.RECOVERABLE,
         "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
-        "policy is Delete. The other reasons report damaged or incomplete ledgers, or "
+        "policy is Delete. `MembersCannotOpen` means that the constitution would not let the members "
+        "[open a recovered service](../operate/operator-member.md#keep-recovery-possible). "
+        "The other reasons report damaged or incomplete ledgers, or "
         "[objects that are being deleted](../runbooks/volumes-at-risk.md). Unknown means that the operator has not "
         "confirmed that the writes of a node with a RuntimeClass "
         "[reach its volume](../runbooks/protection-missing.md). Before the service first opens, the condition is "
@@ -161,6 +163,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
             "VolumesDieWithClaims",
             "LedgersDamaged",
             "LedgersIncomplete",
+            MEMBERS_CANNOT_OPEN,
             Reason.LEDGER_NOT_ON_VOLUME,
             LEDGER_UNCHECKED,
             *(reason for reason in DeletionReason if reason is not DeletionReason.OTHER),
@@ -488,6 +491,8 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
     if incomplete := sorted(set(volumes) & incomplete_volumes(status)):
         message = f"The start of the ledger is missing on {listed('volume', incomplete)}."
         return ConditionState(False, "LedgersIncomplete", describe_backfills(status) or message)
+    if (problem := opening_problem(context)) is not None:
+        return ConditionState(False, MEMBERS_CANNOT_OPEN, problem)
     if (unchecked := summarize_unchecked(context)) is not None:
         return unchecked
     not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")

@@ -536,7 +536,7 @@ MEMBER_MEANINGS: tuple[MemberMeaning, ...] = (
     MemberMeaning(
         MemberReason.NOT_ACTIVE,
         "The member belongs to the consortium but has not acknowledged the state digest yet. The operator does that "
-        "for it.",
+        "for it after it has evaluated the constitution.",
         _NO_ACTION,
     ),
     MemberMeaning(
@@ -570,6 +570,16 @@ MEMBER_MEANINGS: tuple[MemberMeaning, ...] = (
         "CCF refused a message that the operator signed, usually because of the constitution. The condition's message "
         "quotes CCF. The operator retries with a growing delay, and asks the members to act in the meantime.",
         "[Change the constitution](../operate/operator-member.md), or remove `operatorMember` from the spec.",
+    ),
+    MemberMeaning(
+        MemberReason.WOULD_BLOCK_RECOVERY,
+        "The operator does not activate the member, because the other members could then not open a recovered service.",
+        "Apply the fix in the message. The operator then activates the member.",
+    ),
+    MemberMeaning(
+        MemberReason.CONSTITUTION_UNCHECKED,
+        "The operator does not activate the member, because it could not evaluate the constitution.",
+        "Resolve the error, or [activate the member yourself](../operate/operator-member.md#keep-recovery-possible).",
     ),
 )
 

@@ -22,12 +22,14 @@ from ccf_operator.ccf.governance.gov_api import (
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.constitution.opening import POSSIBLE, Evaluation, Outcome, not_run
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AcknowledgeState, Propose, SignAsMember, Withdraw
-from ccf_operator.domain.governance.operator_member import member_standing
+from ccf_operator.domain.governance.operator_member import is_settled, member_standing
 from ccf_operator.domain.governance.proposals import member_with_refusal, plan_member_signature, updated_operator_member
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import OperatorMemberView
+from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.domain.steps.scaling import ensure_nodes
@@ -54,7 +56,7 @@ from unit.domain.given import (
 from unit.domain.presentation.summaries import summarize
 
 MEMBER, OTHER = "0e" * 32, "a1" * 32
-KEY = OperatorMemberView("bank-operator", member_id=MEMBER)
+KEY = OperatorMemberView("bank-operator", member_id=MEMBER, evaluation=POSSIBLE)
 ABC = [record("a", command=Command.START), record("b"), record("c")]
 DEAD = [*ABC[:2], record("c", ended=terminated())]
 JOINER = record("j", join_target="a")
@@ -549,6 +551,37 @@ def test_operator_member_acknowledges_the_state_before_the_first_opening() -> No
     opening = consortium(status="Accepted", service="Opening")
     ctx = context_with(ABC, quorum("a", "b", "c", status="Opening"), opening, before=of)
     assert isinstance(signed(ctx)[0], AcknowledgeState)
+
+
+BLOCKED = Evaluation(Outcome.BLOCKED, "It is counted.", "Exclude it.", may_activate=False)
+
+
+@pytest.mark.parametrize(
+    ("evaluation", "reason"),
+    [
+        (None, MemberReason.NOT_ACTIVE),
+        (BLOCKED, MemberReason.WOULD_BLOCK_RECOVERY),
+        (not_run("no answer"), MemberReason.CONSTITUTION_UNCHECKED),
+    ],
+)
+def test_evaluation_prevents_an_activation_but_never_stops_an_active_member(evaluation, reason) -> None:
+    own = replace(KEY, evaluation=evaluation)
+    ctx = context_with([*DEAD, JOINER], without_minority(), consortium(status="Accepted"), operator_member=own)
+    assert (signed(ctx), member_standing(ctx).reason) == ([], reason)
+    assert "MembersCannotOpen" not in {one.reason for one in updated_conditions(ctx, None)}
+    assert proposed(context_with([*DEAD, JOINER], without_minority(), operator_member=own)) == REPLACED
+
+
+def test_blocking_active_member_is_reported_until_an_evaluation_clears_it() -> None:
+    before = None
+    for evaluation in (BLOCKED, None, not_run("no answer"), POSSIBLE):
+        own = replace(KEY, evaluation=evaluation)
+        ctx = context_with(ABC, quorum("a", "b", "c"), before=before, operator_member=own)
+        before = ctx.status
+        before.conditions = updated_conditions(ctx, None)
+        reporting = {one.type: one.status for one in before.conditions if BLOCKED.fix in one.message}
+        assert reporting == ({} if evaluation is POSSIBLE else {"Recoverable": "False", "OperatorMemberUsable": "True"})
+        assert is_settled(before) is (evaluation is POSSIBLE)
 
 
 FORBIDDEN = OperatorMemberView("bank-operator", problem=MemberReason.SECRET_FORBIDDEN, detail="may not")

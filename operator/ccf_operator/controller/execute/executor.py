@@ -299,7 +299,7 @@ class Executor:
             case fx.SetOwnerReference(kind, name, uid):
                 return str(await gateway.take_over("v1", kind, name, uid, network, owners))
             case fx.ApplyServices(dns_suffixes):
-                manifests = [_extended(one, observation) for one in services(network, dns_suffixes, spec.services)]
+                manifests = tuple(_extended(one, observation) for one in services(network, dns_suffixes, spec.services))
                 return await objects.apply_all(manifests, network, owners)
             case fx.ApplyGovernanceService():
                 return await objects.apply(governance_service(network, spec.services), network, owners, required=False)

@@ -91,3 +91,9 @@ def test_invalid_application_is_refused(deploy, message):
 def test_size_warning_counts_the_encoded_proposal(deploy):
     assert not deploy(APP | {"src/big.js": "//" + "e" * 200_000}).err
     assert "maxBodySize" in deploy(APP | {"src/big.js": "//" + "é" * 200_000}).err
+
+
+def test_endpoints_can_use_the_camel_case_that_ccf_reports(deploy):
+    metadata = {"endpoints": {"/a": {"get": {"jsModule": "app.js"}}}}
+    [action] = json.loads(deploy(APP | {"app.json": metadata}).out)["actions"]
+    assert action["args"]["bundle"]["metadata"] == metadata

@@ -236,7 +236,7 @@ class AddMember:
                 return f"Member {one.member_id[:8]}… already exists, with the status {one.status}."
             raise Failure(
                 Exit.USAGE,
-                f"Member {one.member_id[:8]}… exists with other settings. Adding it again would deactivate it.",
+                f"Member {one.member_id[:8]}… exists with other settings. Adding it again can deactivate it.",
                 "To change the member, use 'propose' with the action set_member_data or set_member.",
             )
 

@@ -119,6 +119,8 @@ async def _apply(out: Console, kubectl: Kubectl, requested: Blueprint, directory
     await applying.refuse_other_data(kubectl, blueprint)
     write_directory(blueprint, directory)
     _show_files(out, requested, directory)
+    for account in sorted({pod.user for pod in operators}):
+        out.print(f"Allowing {account} to read Secret {blueprint.operator_secret}.", soft_wrap=True)
     out.print(Text((await applying.apply(kubectl, blueprint, directory, operators)).strip()), soft_wrap=True)
 
 

@@ -71,7 +71,8 @@ def _read_bundle(file: Path) -> Action:
 def _entry_modules(metadata: Any, name: str) -> set[str]:
     """Return the modules that the endpoints name. The constitution validates the rest of the metadata."""
     try:
-        return {str(one["js_module"]) for methods in metadata["endpoints"].values() for one in methods.values()}
+        endpoints = (one for methods in metadata["endpoints"].values() for one in methods.values())
+        return {str(one.get("jsModule") or one["js_module"]) for one in endpoints}
     except (AttributeError, KeyError, TypeError):
         shape = 'Use this form: {"endpoints": {"/path": {"get": {"js_module": "app.js", ...}}}}'
         raise BadInput(f"{name} does not define valid endpoints", shape) from None

@@ -18,7 +18,7 @@ from typing import Any
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.text import Text
 
-from ccf_operator.ccf.governance.action_descriptions import known_description, power_warnings
+from ccf_operator.ccf.governance.action_descriptions import combination_warnings, known_description, power_warnings
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.cli.display.output import Commands, marked
 from ccf_operator.inputs import limits
@@ -78,6 +78,7 @@ def review_proposal(
     for number, action in enumerate(proposal["actions"], 1):
         parts += [marked(f"{number}.", _headline(action, names)), _arguments(action, full)]
         warnings += power_warnings(action)
+    warnings += combination_warnings(proposal["actions"])
     if len(proposal) > 1:
         others = _Values(full)
         others.add_fields("(proposal).", proposal, "actions")

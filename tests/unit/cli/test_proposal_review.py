@@ -14,8 +14,7 @@ from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.governance.confirmation import show_request
-from ccf_operator.cli.governance.member_actions import build_actions
-from ccf_operator.cli.governance.proposal_file import check_prepared, read_ballot
+from ccf_operator.cli.governance.proposal_file import check_prepared, checked_actions, read_ballot
 from ccf_operator.cli.governance.proposal_messages import is_vote_against
 from ccf_operator.cli.governance.proposal_review import review_proposal
 from ccf_operator.cli.governance.signing import SigningRequest
@@ -159,7 +158,7 @@ def test_only_a_ballot_that_just_returns_false_is_a_vote_against(body):
 def test_an_incomplete_constitution_is_not_proposed():
     actions = proposing("set_constitution", {"constitution": "export function validate(input) {}"})["actions"]
     with pytest.raises(Failure, match="resolve"):
-        build_actions(actions)
+        checked_actions(actions, "the proposal")
     with pytest.raises(Failure, match="resolve"):
         check_prepared(messages.proposal(actions, 0), "message")
 

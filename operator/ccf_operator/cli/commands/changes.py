@@ -29,7 +29,7 @@ from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_
 from ccf_operator.cli.connections.member_session import session_of, sign
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import error_console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
 from ccf_operator.cli.governance.policy_check import PolicyCheck
@@ -99,7 +99,7 @@ class DeployApp:
         size = len(messages.proposal([action], 0).payload)
         limits.PROPOSAL.check(size, name_of(path))
         if size > _DEFAULT_PAYLOAD_LIMIT:
-            _warn(
+            warn(
                 f"The proposal has {size / limits.MIB:.1f} MB. CCF refuses it or closes the connection unless "
                 "spec.clientInterface.httpConfiguration.maxBodySize is larger. The default is 1MB."
             )
@@ -137,7 +137,7 @@ class AddUser:
                     why = f"{files.public} differs from the certificate that the service has for {self.user}."
                     raise Failure(Exit.USAGE, why, "Specify the right certificate with --user-cert.")
                 if pem and not given:
-                    _warn(f"The certificate of {self.user} comes from the service. Check its ID: {member_id(pem)}")
+                    warn(f"The certificate of {self.user} comes from the service. Check its ID: {member_id(pem)}")
             if pem is None:
                 if dry_run:
                     why = f"User {self.user} has no certificate yet, and --dry-run does not generate keys."
@@ -152,7 +152,7 @@ class AddUser:
         async def remember() -> None:
             if given and given != _local_certificate(files):
                 if files.public.exists() or files.private.exists():
-                    _warn(f"{files.public.parent} keeps the files of another user named {self.user}.")
+                    warn(f"{files.public.parent} keeps the files of another user named {self.user}.")
                 elif consortium.common_name(given) != self.user:  # CCF stores no names, so `user remove` needs a copy.
                     with key_files.writing_to(files.public.parent):
                         replace_file(files.public, given.encode())
@@ -260,7 +260,7 @@ class RemoveMember:
             removed = participants.find("member", stated or self.who, {one.member_id: one.name for one in people})
             _, threshold = await session.read("/gov/service/info", parse_service_info)
             if warning := participants.removal_warning(people, removed, threshold):
-                _warn(warning)
+                warn(warning)
             return actions.remove_member(removed)
 
         return Change(actions.remove_member(stated) if stated else None, resolve)
@@ -281,10 +281,6 @@ def _same(data: object, other: object) -> bool:
 
 def _note(text: str) -> None:
     error_console().print(text, soft_wrap=True)
-
-
-def _warn(text: str) -> None:
-    error_console().print(f"warning: {text}", style="warn", soft_wrap=True)
 
 
 async def _sign(

@@ -20,7 +20,7 @@ from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.waiting import Progress, is_serving
 from ccf_operator.cli.connections.member_session import sign
-from ccf_operator.cli.display.terminal import console, error_console
+from ccf_operator.cli.display.terminal import console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import member_actions, proposal_messages
 from ccf_operator.cli.new_network import applying
@@ -46,8 +46,7 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
     write_directory(with_generated_keys(requested, directory), directory)
     _show_files(out, requested, directory)
     if not options.dev and requested.threshold == requested.shares:
-        warning = "If one member loses a key, you cannot recover the service. Use more members than the threshold."
-        error_console().print(f"warning: {warning}", style="warn", soft_wrap=True)
+        warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
     if requested.operator is not None:
         pair, secret = signing_key_paths(key_directory(name), requested.operator.name), requested.operator_secret
         create_secret = ("create", "secret", "tls", secret, f"--cert={pair.public}", f"--key={pair.private}")

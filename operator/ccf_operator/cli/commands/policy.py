@@ -19,7 +19,7 @@ from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.cluster.tolerant_reading import UPGRADE
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight import policy_template
 from ccf_operator.cli.preflight.manifest import parse_manifest
@@ -82,19 +82,19 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
     version = wanted or version_of_image(spec, status.images)
     write(policy_template.template(spec, version or ASSUMED), Format.YAML)
     if version is None and policy_template.depends_on_version(spec):
-        _warn(
+        warn(
             f"The template assumes CCF {ASSUMED}, because the version in the image is unknown. Other major "
             "versions have other arguments. Specify the version with --ccf-version."
         )
     images = {"spec.image": spec.image, **{f"the image of sidecar {one.name}": one.image for one in spec.pods.sidecars}}
     for field, image in images.items():
         if not policy_template.is_pinned(image):
-            _warn(
+            warn(
                 f"The image {image} is not pinned by digest. If its tag moves, the policy denies every new node, "
                 f"including those of a recovery. Add @sha256:DIGEST to {field}."
             )
     if spec.dns_suffix is None:
-        _warn(
+        warn(
             "spec.dnsSuffix is not set. Confidential pods have no cluster DNS by default, so the nodes may not find "
             "each other. Set it before you create the network. It does not change the policy."
         )
@@ -113,7 +113,3 @@ def _from_manifest(file: Path, name: str | None) -> tuple[str, Any]:
     names = ", ".join(one["metadata"]["name"] for one in networks)
     why = f"{source} contains {problem}. It contains these networks: {names}."
     raise Failure(Exit.USAGE, why, "Specify a name that occurs exactly once in the manifest.")
-
-
-def _warn(message: str) -> None:
-    error_console().print(f"warning: {message}", style="warn", soft_wrap=True)

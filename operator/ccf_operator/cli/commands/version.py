@@ -12,7 +12,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.cluster.operator_pods import SELECTOR, Lookup, OperatorPod, find_operator
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
-from ccf_operator.cli.display.terminal import error_console, escape_controls
+from ccf_operator.cli.display.terminal import escape_controls, warn
 from ccf_operator.cli.errors import Failure
 
 Client = Annotated[bool, typer.Option("--client", help="Show only the plugin's version. Do not contact the cluster.")]
@@ -39,7 +39,7 @@ async def version(kubectl: Kubectl, client: Client = False, output: Output = For
         raise
     _show(lookup, pods, output)
     for warning in _warnings(lookup, pods):
-        error_console().print(f"warning: {warning}", style="warn", soft_wrap=True)
+        warn(warning)
 
 
 def _show(lookup: Lookup, pods: list[OperatorPod], output: Format) -> None:

@@ -18,7 +18,7 @@ from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.connections.url_access import open_url_session, unknown_service
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, print_sections, write
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.governance import confirmation, member_actions
 from ccf_operator.cli.governance.identity import load_member
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
@@ -56,7 +56,7 @@ async def session_of(
         opening = open_url_session(target, known, repeated)
     async with opening as session:
         if (unconfirmed := session.unconfirmed) is not None and not signs:
-            error_console().print(f"warning: {unconfirmed.why} {unconfirmed.fix}", style="warn", soft_wrap=True)
+            warn(f"{unconfirmed.why} {unconfirmed.fix}")
         yield session
 
 

@@ -9,18 +9,15 @@ import base64
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_public_key
-from cryptography.x509.oid import NameOID
 
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, ServiceState, VotingState
+from ccf_operator.cli.arguments.key_files import self_signed_certificate
 from ccf_operator.constitution.engine import SINGLE_KEY, Tables
 from ccf_operator.constitution.opening import OPERATOR_FLAGS
 
@@ -129,12 +126,7 @@ def make_sample(operator_data: Mapping[str, Any] | None = None) -> SampleService
 
 
 def _certificate(name: str) -> str:
-    key, now = ec.generate_private_key(ec.SECP384R1()), datetime.now(UTC)
-    subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    builder = x509.CertificateBuilder().subject_name(subject).issuer_name(subject).public_key(key.public_key())
-    builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now)
-    certificate = builder.not_valid_after(now + timedelta(days=365)).sign(key, hashes.SHA384())
-    return certificate.public_bytes(Encoding.PEM).decode()
+    return self_signed_certificate(ec.generate_private_key(ec.SECP384R1()), name)
 
 
 def _node(status: NodeStatus) -> dict[str, Any]:

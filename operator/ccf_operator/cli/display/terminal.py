@@ -87,5 +87,10 @@ def error_console() -> Console:
     return _console(file=sys.stderr)
 
 
+def warn(message: str) -> None:
+    """Print a warning to the standard error stream."""
+    error_console().print(f"warning: {message}", style="warn", soft_wrap=True)
+
+
 def _console(**options: Any) -> Console:
     return _EscapingConsole(theme=Theme(_STYLES), highlight=False, emoji=False, markup=False, **options)

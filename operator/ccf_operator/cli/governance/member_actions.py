@@ -6,9 +6,8 @@ The commands that sign with a key file and the `prepare` commands share these bu
 from __future__ import annotations
 
 import base64
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import Any
 
 from ccf_operator.ccf.governance import messages
 from ccf_operator.ccf.governance.actions import since_yesterday
@@ -18,7 +17,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.identity import load_encryption_key, read_share
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
-from ccf_operator.cli.governance.proposal_file import checked_actions, read_ballot, read_proposal
+from ccf_operator.cli.governance.proposal_file import read_ballot, read_proposal
 from ccf_operator.cli.governance.signing import SigningRequest
 from ccf_operator.cli.sessions.member_checks import require_reserved_share
 from ccf_operator.cli.sessions.session import Session
@@ -37,16 +36,11 @@ async def build_ack(session: Session, member: str) -> SigningRequest | str:
 
 def build_proposal(file: Path) -> Build:
     """Return a builder that proposes the actions in a file. Raises Failure if the file is invalid."""
-    return build_actions(read_proposal(file), name_of(file))
-
-
-def build_actions(actions: Sequence[Mapping[str, Any]], source: str = "the files that you specified") -> Build:
-    """Return a builder that proposes the actions, which come from `source`. Raises Failure if they are invalid."""
-    checked = checked_actions(actions, "the proposal")
+    actions = read_proposal(file)
 
     async def build(session: Session, member: str) -> SigningRequest | str:
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
-        return proposal_messages.propose_actions(session, checked, source)
+        return proposal_messages.propose_actions(session, actions, name_of(file))
 
     return build
 

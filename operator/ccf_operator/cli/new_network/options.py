@@ -19,7 +19,7 @@ from ccf_operator.cli.arguments.manifest_file import parse_spec
 from ccf_operator.cli.arguments.user_files import read_bytes, read_text, refusing_bad_input
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Verdict, try_constitution
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
@@ -198,8 +198,7 @@ def _try_constitution(source: str) -> None:
     if general := [one.why for one in failures if one.action is None]:
         raise Failure(Exit.USAGE, f"The constitution cannot run. {' '.join(general)}", fix)
     if failures:
-        warning = f"warning: The constitution failed {counted(len(failures), 'check')}. {fix}"
-        error_console().print(warning, style="warn", soft_wrap=True)
+        warn(f"The constitution failed {counted(len(failures), 'check')}. {fix}")
 
 
 def _check_name(name: str, kind: str, longest: int = 63, advice: str = "") -> None:

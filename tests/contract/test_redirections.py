@@ -14,9 +14,9 @@ from contract.agent_group import P256, AgentGroup, kill, url_of
 from contract.agent_setup import member, service_status
 from contract.proxies import forwarder
 from contract.real_nodes import EXECUTABLE, RealSandbox
+from contract.released_source import release as release
 from contract.sandbox import Sandbox, until
-from contract.test_released_plugins import release as release
-from contract.test_url_commands import KNOWN, Members, save
+from contract.url_members import KNOWN, Members, save
 
 MODULE = "export function get() { return {}; }"
 ENDPOINT = {

@@ -20,6 +20,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.names import CLIENT_PORT, OPERATOR_PORT
 from ccf_operator.model.txid import TxID, recovered_tx_id
+from contract.released_source import release as release
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import open_service
 from members import generate_member
@@ -29,19 +30,7 @@ from unit.cli.kubectl_stub import Stub, stub
 
 pytestmark = pytest.mark.quick
 
-REPOSITORY = Path(__file__).parents[2]
-RELEASES = sorted(path.name for path in (REPOSITORY / "tests/fixtures/releases").glob("*/"))
 APPROVED_LOSS = "after-2.99"
-
-
-@pytest.fixture(params=RELEASES)
-def release(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
-    """The directory with the source of a release."""
-    archive = subprocess.run(["git", "archive", request.param, "operator"], cwd=REPOSITORY, capture_output=True)
-    if archive.returncode != 0:
-        pytest.skip(f"this checkout lacks commit {request.param}: fetch its history")
-    subprocess.run(["tar", "--extract"], cwd=tmp_path, input=archive.stdout, check=True)
-    return tmp_path / "operator"
 
 
 @cache

@@ -28,13 +28,12 @@ from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 from contract.sandbox import CONSTITUTION, Sandbox, until
 from contract.services import open_service
-from contract.url_members import Members, save, write_signature
+from contract.url_members import KNOWN, Members, save, write_signature
 from members import generate_member
 from pages import Reading
 from unit.attestation import generated
 from unit.member import views
 
-KNOWN = "--known-service service_cert.pem"
 WITNESS = "--witness state.json"
 
 

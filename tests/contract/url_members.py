@@ -19,6 +19,8 @@ from ccf_operator.cli.errors import Exit
 from ccf_operator.member.connection import connect
 from contract.sandbox import RunningNode, Sandbox
 
+KNOWN = "--known-service service_cert.pem"
+
 
 @dataclass
 class Members:

@@ -46,8 +46,8 @@ def test_the_manifest_is_valid(manifest):
     validate(manifest)
 
 
-def test_the_tutorials_manifest_is_found():
-    assert any(found.id.startswith("get-started/recovery-tutorial.md") for found in manifests())
+def test_manifests_are_found_in_the_pages():
+    assert any(found.id.startswith("operate/backup-storage.md") for found in manifests())
 
 
 @pytest.mark.parametrize("mistake", [{"node": 3}, {"storage": {"class": "fast"}}, {"nodes": 0}])

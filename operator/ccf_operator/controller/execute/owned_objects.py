@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -154,7 +154,7 @@ class OwnedObjects:
         return next((outcome for outcome in outcomes if outcome), "")
 
     async def apply_all(
-        self, manifests: tuple[Mapping[str, Any], ...], network: NetworkRef, known_uids: frozenset[str]
+        self, manifests: Sequence[Mapping[str, Any]], network: NetworkRef, known_uids: frozenset[str]
     ) -> str:
         """Apply every manifest, even if some fail. Then raise the first error, if there was one."""
         outcomes: list[str] = []

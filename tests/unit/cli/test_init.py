@@ -88,6 +88,17 @@ def test_interrupted_command_continues_with_the_same_keys():
     assert files() == complete
 
 
+def test_generated_files_work_with_the_next_commands(capsys):
+    assert run([*INIT, "--member=bob", "-n", "prod"]) == Exit.DONE
+    assert "kubectl create namespace prod\n" in capsys.readouterr().out
+    assert run(["constitution", "check", "bank/constitution"]) == Exit.DONE
+    save = ["keys", "save", "bank", "--url=https://bank.example"]
+    assert run([*save, "--member=bob"]) == Exit.DONE
+    assert f"--enc-key {key_directory('bank')}/bob_enc_privk.pem" in capsys.readouterr().out
+    assert run([*save, "--user=carl"]) == Exit.NOT_FOUND
+    assert "no key for user carl" in capsys.readouterr().err
+
+
 def test_existing_manifest_is_not_replaced():
     assert run(INIT) == Exit.DONE
     before = files()

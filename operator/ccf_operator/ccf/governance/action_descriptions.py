@@ -146,7 +146,7 @@ _DESCRIBERS: dict[str, Callable[[Mapping[str, Any], Mapping[str, str]], str]] = 
         f"set the number of shares required for a recovery to {int(a['recovery_threshold'])}"
     ),
     ActionName.SET_MEMBER: lambda a, n: (
-        f"add member {_member(a, n)} (or reset it to Accepted)"
+        f"add or replace member {_member(a, n)}"
         + (", with a recovery share" if a.get("encryption_pub_key") else "")
         + (", as an owner who can recover the service alone" if a.get("recovery_role") == "Owner" else "")
     ),

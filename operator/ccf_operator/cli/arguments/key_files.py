@@ -51,6 +51,11 @@ def signing_key_paths(directory: Path, name: str) -> KeyPair:
     return KeyPair(directory / f"{_checked(name)}_cert.pem", directory / f"{name}_privk.pem")
 
 
+def encryption_key_paths(directory: Path, name: str) -> KeyPair:
+    """Return the paths of a member's encryption keys, which may not exist. Raises Failure for an invalid name."""
+    return KeyPair(directory / f"{_checked(name)}_enc_pubk.pem", directory / f"{name}_enc_privk.pem")
+
+
 def ensure_signing_key(directory: Path, name: str) -> KeyPair:
     """Create a P-384 key and a self-signed certificate, unless they exist. Raises Failure."""
     pair = signing_key_paths(directory, name)
@@ -67,7 +72,7 @@ def ensure_signing_key(directory: Path, name: str) -> KeyPair:
 
 def ensure_encryption_key(directory: Path, name: str) -> KeyPair:
     """Create the RSA key pair that protects a member's recovery share, unless it exists. Raises Failure."""
-    pair = KeyPair(directory / f"{_checked(name)}_enc_pubk.pem", directory / f"{name}_enc_privk.pem")
+    pair = encryption_key_paths(directory, name)
     with writing_to(directory):
         key = _existing_key(pair) or _store(rsa.generate_private_key(65537, 2048), pair)
         if not isinstance(key, rsa.RSAPrivateKey):

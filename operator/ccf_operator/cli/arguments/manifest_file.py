@@ -36,7 +36,8 @@ def read_objects(file: Path) -> list[dict[str, Any]]:
     Raises Failure if the file is invalid.
     """
     name = name_of(file)
-    text = read_text(file, "the manifest", limits.MANIFEST)
+    fix = "Check the path. For a directory, specify - and pipe in the output of 'kubectl kustomize DIRECTORY'"
+    text = read_text(file, "the manifest", limits.MANIFEST, fix)
     with refusing_bad_input():
         documents = _documents(text, name)
     objects = []

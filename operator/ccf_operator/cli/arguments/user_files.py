@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -51,6 +52,17 @@ def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None
     if not text.strip():
         raise Failure(Exit.USAGE, f"{name_of(file)} is empty", f"Provide a file that contains {what}")
     return text
+
+
+def script_files(paths: Iterable[Path]) -> list[Path]:
+    """Replace each directory with its .js files in alphabetical order. Raises Failure if it has none."""
+    files: list[Path] = []
+    for path in paths:
+        found = sorted(path.glob("[!.]*.js")) if os.path.isdir(path) else [path]
+        if not found:
+            raise Failure(Exit.USAGE, f"Directory {path} contains no .js file.", "Check the path.")
+        files += found
+    return files
 
 
 def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:

@@ -31,6 +31,9 @@ class UserOptions:
                 return UserFiles(cert=cert, key=key)
             case str(name), None, None:
                 pair = signing_key_paths(key_directory(target.name or "default"), name)
+                if not pair.private.exists():
+                    why = f"{pair.private.parent} has no key for user {name}."
+                    raise Failure(Exit.NOT_FOUND, why, "Check the name, or specify --user-cert and --user-key.")
                 return UserFiles(cert=pair.public, key=pair.private)
         fix = "Specify either --user, or both --user-cert and --user-key."
         raise Failure(Exit.USAGE, "The options do not identify one user.", fix)

@@ -19,6 +19,8 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model.command_lines import plugin_command
 
 POLL_SECONDS = 1.0
+QUIET_SECONDS = 3.0
+"""A wait starts silently, because the status does not reflect the message that was just sent yet."""
 
 
 def is_serving(status: NetworkStatus) -> bool:
@@ -40,9 +42,10 @@ class Progress:
     async def until(self, goal: str, is_reached: Callable[[NetworkStatus], bool]) -> NetworkStatus:
         """Return the first status that reaches the goal. Raises Failure after the timeout."""
         clock = asyncio.get_running_loop().time
-        deadline = clock() + self.timeout
+        deadline, quiet_until = clock() + self.timeout, clock() + QUIET_SECONDS
         while not is_reached(status := (await load(self.kubectl, self.name)).status):
-            self._show(status)
+            if clock() >= min(quiet_until, deadline):
+                self._show(status)
             if clock() >= deadline:
                 raise Failure(
                     Exit.NOT_NOW,

@@ -83,9 +83,9 @@ async def call(
     (see 'keys'), and no certificate if none is saved. The default Content-Type of a body is application/json. A request
     that may have taken effect is never repeated.
     """
-    request, user = _request(method, path, headers or [], data, timeout), identity.files(target)
-    if anonymous and user is not None:
+    if anonymous and identity != UserOptions():
         raise Failure(Exit.USAGE, "You cannot specify both --anonymous and a user.", "Omit one of them.")
+    request, user = _request(method, path, headers or [], data, timeout), identity.files(target)
     context = tls_context(None if anonymous else user or (await saved_keys.load(target)).user)
     service = load_service_certificate(known_service) if known_service is not None else None
     async with routes(target.kubectl, connectivity) as open_routes:

@@ -17,7 +17,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import Output, Url, checked_url, on_cluster
 from ccf_operator.cli.arguments.target import Target
-from ccf_operator.cli.arguments.user_files import read_text
+from ccf_operator.cli.arguments.user_files import read_text, script_files
 from ccf_operator.cli.arguments.version_option import supported_version
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
@@ -34,7 +34,10 @@ from ccf_operator.model.plurals import counted
 constitution = typer.Typer(no_args_is_help=True, help="Test a constitution before you use it.")
 
 Files = Annotated[
-    list[Path], typer.Argument(metavar="FILE", help="Constitution files, in the order in which the service loads them.")
+    list[Path],
+    typer.Argument(
+        metavar="FILE", help="Constitution files in the order in which the service loads them, or a directory."
+    ),
 ]
 Wanted = Annotated[str | None, typer.Option("--ccf-version", metavar="VERSION", help="CCF version to test against.")]
 Running = Annotated[
@@ -73,7 +76,7 @@ async def check(
     A '!' marks a result that may be intentional or an action that cannot be tested. It does not count as a failure.
     Without --ccf-version, --network or --url, the command uses the newest CCF version that the plugin knows.
     """
-    source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in files)
+    source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in script_files(files))
     if url is not None:
         url = checked_url(url, [*kubectl.flags, *(["--network"] if network is not None else [])])
     version = await _version(kubectl, ccf_version, network, url)

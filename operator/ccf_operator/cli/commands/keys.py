@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from ccf_operator.cli.arguments import saved_keys
+from ccf_operator.cli.arguments.key_files import encryption_key_paths, key_directory, signing_key_paths
 from ccf_operator.cli.arguments.options import Output, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_options import UserOptions
@@ -33,13 +34,22 @@ async def save(
     cert: Annotated[Path | None, typer.Option(metavar="FILE", help="Your member certificate.")] = None,
     key: Annotated[Path | None, typer.Option(metavar="FILE", help="Your signing key, unless it is in an HSM.")] = None,
     enc_key: Annotated[Path | None, typer.Option(metavar="FILE", help="Your RSA encryption key.")] = None,
+    member: Annotated[
+        str | None, typer.Option(metavar="NAME", help="A member whose keys the plugin generated.")
+    ] = None,
     identity: UserOptions,
 ) -> None:
     """Save the paths of a member's files, a user's files, or both.
 
-    --cert replaces all saved paths of the member. The command checks the files, and does not copy them.
+    --cert and --member replace all saved paths of the member. The command checks the files, and does not copy them.
     """
     user = identity.files(target)
+    if member is not None:
+        if cert or key or enc_key:
+            raise Failure(Exit.USAGE, "You cannot specify both --member and a member's files.", "Omit one of them.")
+        directory = key_directory(target.name or "default")
+        pair = signing_key_paths(directory, member)
+        cert, key, enc_key = pair.public, pair.private, encryption_key_paths(directory, member).private
     if cert is None and (key or enc_key or user is None):
         raise Failure(Exit.USAGE, "A certificate is missing.", "Specify --cert for a member or --user-cert for a user.")
     for file in filter(None, (cert, key, enc_key, identity.user_cert, identity.user_key)):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -13,7 +14,7 @@ from rich.text import Text
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.arguments import saved_keys
-from ccf_operator.cli.arguments.key_files import ensure_encryption_key, key_directory, signing_key_paths
+from ccf_operator.cli.arguments.key_files import encryption_key_paths, key_directory, signing_key_paths
 from ccf_operator.cli.arguments.options import Connectivity, ServiceOptions, SigningOptions, WaitSeconds, on_cluster
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.connectivity import Route
@@ -47,6 +48,10 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
     _show_files(out, requested, directory)
     if not options.dev and requested.threshold == requested.shares:
         warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
+    if kubectl.namespace is not None:
+        cluster = replace(kubectl, namespace=None).flags
+        command = kubectl_command("create", "namespace", kubectl.namespace, *cluster)
+        _suggest(out, "Create the namespace, unless it exists:", command)
     if requested.operator is not None:
         pair, secret = signing_key_paths(key_directory(name), requested.operator.name), requested.operator_secret
         create_secret = ("create", "secret", "tls", secret, f"--cert={pair.public}", f"--key={pair.private}")
@@ -62,6 +67,8 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
         kubectl_command("apply", "-k", str(directory), *kubectl.flags),
         plugin_command("status", name, *kubectl.flags),
     )
+    if generated := [one.name for one in requested.members if not one.certificate and not one.is_operator]:
+        _suggest_member(out, kubectl, name, generated[0])
 
 
 @on_cluster
@@ -92,13 +99,16 @@ async def create(
     target, keys = Target(kubectl, name), key_directory(name)
     voters = [member.name for member in requested.members if not member.is_operator]
     first = signing_key_paths(keys, voters[0])
-    await saved_keys.save_member(target, first.public, first.private, ensure_encryption_key(keys, voters[0]).private)
+    await saved_keys.save_member(target, first.public, first.private, encryption_key_paths(keys, voters[0]).private)
     progress = Progress(kubectl, name, out, seconds)
     if (await progress.until("the nodes to start", has_started)).phase is Phase.AWAITING_OPEN:
         await _open(target, voters, ServiceOptions(connectivity=connectivity))
     status = await progress.until("the service to open", is_serving)
     out.print(Text.assemble(("✓ ", "good"), f"Network {name} is open with {status.ready_nodes} nodes ready."))
     _suggest(out, "To deploy an application, run:", plugin_command("app", "deploy", name, "DIRECTORY", *kubectl.flags))
+    if len(voters) > 1:
+        out.print(f"\nYou act as {voters[0]}. Proposals and recoveries also need other members.")
+        _suggest_member(out, kubectl, name, voters[1])
 
 
 def has_started(status: NetworkStatus) -> bool:
@@ -136,6 +146,11 @@ def _show_files(out: Console, requested: Blueprint, directory: Path) -> None:
     if generated := [member.name for member in requested.members if not member.certificate]:
         where = f"The private keys of {', '.join(generated)} are in {key_directory(requested.name)}."
         out.print(Text(f"{where} Back them up, because a recovery needs them."), soft_wrap=True)
+
+
+def _suggest_member(out: Console, kubectl: Kubectl, network: str, member: str) -> None:
+    command = plugin_command("keys", "save", network, "--member", member, *kubectl.flags)
+    _suggest(out, f"To act as {member} in later commands, run:", command)
 
 
 def _suggest(out: Console, text: str, *commands: str) -> None:

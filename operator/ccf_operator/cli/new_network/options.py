@@ -16,7 +16,7 @@ import typer
 from ccf_operator.api.spec import MEMBER_NAME_PATTERN
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.arguments.manifest_file import parse_spec
-from ccf_operator.cli.arguments.user_files import read_bytes, read_text, refusing_bad_input
+from ccf_operator.cli.arguments.user_files import read_bytes, read_text, refusing_bad_input, script_files
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Verdict, try_constitution
 from ccf_operator.cli.display.terminal import warn
@@ -177,12 +177,7 @@ def read_public_key(file: Path) -> str:
 
 
 def _read_constitution(paths: Sequence[Path]) -> dict[str, str]:
-    files: list[Path] = []
-    for path in paths or [Path(str(resources.files("ccf_operator.constitution") / "default"))]:
-        found = sorted(path.glob("[!.]*.js")) if path.is_dir() else [path]
-        if not found:
-            raise Failure(Exit.USAGE, f"Directory {path} contains no .js file.", "Correct --constitution.")
-        files += found
+    files = script_files(paths or [Path(str(resources.files("ccf_operator.constitution") / "default"))])
     # CCF's samples have an actions.js for each platform, so names can repeat.
     has_repeats = len({file.name for file in files}) < len(files)
     return {

@@ -16,12 +16,12 @@ import pytest
 import pytest_asyncio
 import yaml
 
-from ccf_operator.api import crd
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.kube.gateway import Gateway, Outcome
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.uninstall import remaining
+from hack import crds
 from integration.conftest import CHART, OPERATOR_NAMESPACE, REPOSITORY, Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
@@ -49,7 +49,7 @@ def test_chart_passes_helm_lint(helm: Helm) -> None:
 def test_chart_crds_match_the_models_and_have_the_keep_policy(helm: Helm) -> None:
     rendered = [document for document in _render(helm) if document["kind"] == "CustomResourceDefinition"]
     assert all(one["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep" for one in rendered)
-    made = list(crd.definitions())
+    made = list(map(yaml.safe_load, crds.files().values()))
     assert {one["metadata"]["name"]: one["spec"] for one in rendered} == {
         one["metadata"]["name"]: one["spec"] for one in made
     }

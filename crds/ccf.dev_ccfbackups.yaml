@@ -3,6 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: ccfbackups.ccf.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: ccf.dev
   names:
@@ -24,37 +27,30 @@ spec:
       type: string
       jsonPath: .spec.network
       description: Name of the CCFNetwork to back up.
-      priority: 0
     - name: Complete
       type: string
       jsonPath: .status.conditions[?(@.type=="Complete")].status
       description: Whether the backup is stored.
-      priority: 0
     - name: Verified
       type: string
       jsonPath: .status.conditions[?(@.type=="Verified")].status
       description: Whether the backup was verified as intact.
-      priority: 0
     - name: TxID
       type: string
       jsonPath: .status.txID
       description: Last transaction in the backup.
-      priority: 0
     - name: Last verified
       type: date
       jsonPath: .status.verifiedAt
       description: Time since the backup was last verified.
-      priority: 0
     - name: Bytes
       type: integer
       jsonPath: .status.bytes
       description: Total size of the backup in bytes.
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
       description: Time since the object was created.
-      priority: 0
     - name: Message
       type: string
       jsonPath: .status.conditions[?(@.type=="Complete")].message

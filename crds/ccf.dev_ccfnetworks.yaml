@@ -3,6 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: ccfnetworks.ccf.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: ccf.dev
   names:
@@ -24,32 +27,26 @@ spec:
       type: string
       jsonPath: .status.readyNodes
       description: Number of serving nodes / number of desired nodes.
-      priority: 0
     - name: Service
       type: string
       jsonPath: .status.service.status
       description: Service status that CCF reports.
-      priority: 0
     - name: Phase
       type: string
       jsonPath: .status.phase
       description: Lifecycle phase of the network.
-      priority: 0
     - name: Recoveries
       type: integer
       jsonPath: .status.recoveries
       description: Number of completed disaster recoveries.
-      priority: 0
     - name: TxID
       type: string
       jsonPath: .status.highWaterMark.txID
       description: Highest committed TxID that the operator has seen.
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
       description: Time since the object was created.
-      priority: 0
     - name: Verdict
       type: string
       jsonPath: .status.quorum.verdict
@@ -404,6 +401,10 @@ spec:
                 minimum: 1
                 maximum: 254
                 format: int32
+              deletionProtection:
+                description: If true, the chart's admission policies refuse to delete this network or its namespace. Requires
+                  Kubernetes 1.30.
+                type: boolean
               storage:
                 description: Settings of the volume that holds each node's ledger.
                 type: object

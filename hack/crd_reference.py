@@ -73,7 +73,7 @@ def _columns(columns: list[Schema]) -> Iterator[str]:
     yield "\n## Columns\n\n`kubectl get` shows these columns. Those marked *wide* require `-o wide`.\n\n"
     yield "| Column | Description | Source |\n|---|---|---|\n"
     for column in columns:
-        wide = " *wide*" if column["priority"] else ""
+        wide = " *wide*" if column.get("priority") else ""
         yield f"| {column['name']}{wide} | {column['description']} | `{column['jsonPath']}` |\n"
 
 

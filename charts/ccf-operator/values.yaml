@@ -110,6 +110,13 @@ crd:
   # Install and upgrade the CRDs. Uninstalling the chart never deletes them.
   install: true
 
+deletionProtection:
+  # When to install the ValidatingAdmissionPolicies that enforce spec.deletionProtection: `Auto`, `Always` or `Never`.
+  # `Auto` installs them if the cluster serves that API (Kubernetes 1.30 or later). It skips them if watchNamespaces is
+  # set and crd.install is false, because the installer of such a release may lack the permission. The policies for
+  # networks and namespaces remain until you delete them.
+  policies: Auto
+
 uninstallGuard:
   # Make `helm uninstall` fail while CCFNetworks exist. To skip the check, run `helm uninstall --no-hooks`. That can
   # leave RoleBindings in the watched namespaces. To remove one, run: `kubectl patch rolebinding NAME --type merge -p

@@ -342,3 +342,161 @@ spec:
         operator: Exists
         effect: NoExecute
         tolerationSeconds: 10
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ccf-operator-ccf-operator-protect-networks
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ccf.dev
+      apiVersions:
+      - '*'
+      resources:
+      - ccfnetworks
+      operations:
+      - DELETE
+      scope: '*'
+  validations:
+  - expression: '!has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection'
+    reason: Forbidden
+    messageExpression: '''CCFNetwork '' + oldObject.metadata.name + '' is protected
+      from deletion. If a forced sync caused this request, correct the manifest. To
+      delete the network, first set spec.deletionProtection to false. With Flux or
+      Argo CD, sync that change before the commit that removes the network. Otherwise,
+      run: kubectl patch ccf '' + oldObject.metadata.name + '' -n '' + request.namespace
+      + '' --type merge -p \''{"spec":{"deletionProtection":false}}\'''''
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ccf-operator-ccf-operator-protect-namespaces
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: ccf.dev/v1alpha1
+    kind: CCFNetwork
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - '*'
+      resources:
+      - namespaces
+      operations:
+      - DELETE
+      scope: '*'
+  validations:
+  - expression: '!has(params.spec.deletionProtection) || !params.spec.deletionProtection'
+    reason: Forbidden
+    messageExpression: '''Deleting this namespace would delete the PVCs that hold
+      a ledger. '' + ''CCFNetwork '' + params.metadata.name + '' is protected from
+      deletion. If a forced sync caused this request, correct the manifest. To delete
+      the network, first set spec.deletionProtection to false. With Flux or Argo CD,
+      sync that change before the commit that removes the network. Otherwise, run:
+      kubectl patch ccf '' + params.metadata.name + '' -n '' + request.namespace +
+      '' --type merge -p \''{"spec":{"deletionProtection":false}}\'''''
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ccf-operator-ccf-operator-protect-crd
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - apiextensions.k8s.io
+      apiVersions:
+      - '*'
+      resources:
+      - customresourcedefinitions
+      operations:
+      - DELETE
+      scope: '*'
+  matchConditions:
+  - name: ccfnetworks
+    expression: oldObject.metadata.name == 'ccfnetworks.ccf.dev'
+  validations:
+  - expression: oldObject.metadata.?annotations[?'ccf.dev/allow-deletion'].orValue('')
+      == 'true'
+    reason: Forbidden
+    message: 'Deleting this CRD stops every CCFNetwork, including those that set spec.deletionProtection.
+      To allow it, run: kubectl annotate crd ccfnetworks.ccf.dev ccf.dev/allow-deletion=true'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ccf-operator-ccf-operator-protect-networks
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  policyName: ccf-operator-ccf-operator-protect-networks
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ccf-operator-ccf-operator-protect-namespaces
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  policyName: ccf-operator-ccf-operator-protect-namespaces
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ccf-operator-ccf-operator-protect-crd
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+spec:
+  policyName: ccf-operator-ccf-operator-protect-crd
+  validationActions:
+  - Deny

@@ -38,6 +38,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 
+{{- /* Flux can add the commit to the chart's version after a "+". Pods omit it, or every commit would restart them. */ -}}
+{{- define "ccf-member-agent.podLabels" -}}
+{{- $chart := printf "%s-%s" .Chart.Name (.Chart.Version | splitList "+" | first) }}
+{{- set (include "ccf-member-agent.labels" . | fromYaml) "helm.sh/chart" $chart | toYaml }}
+{{- end }}
+
 {{- define "ccf-member-agent.image" -}}
 {{- if .Values.image.digest -}}
 {{ printf "%s@%s" .Values.image.repository .Values.image.digest }}

@@ -19,7 +19,7 @@ spec:
     matchLabels: {{- include "ccf-member-agent.selectorLabels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (include "ccf-member-agent.labels" . | fromYaml) (default dict .Values.podLabels) | toYaml | nindent 8 }}
+      labels: {{- merge (include "ccf-member-agent.podLabels" . | fromYaml) (default dict .Values.podLabels) | toYaml | nindent 8 }}
       {{- /* The agent reads its configuration only at startup. The checksum restarts it after a change. */}}
       {{- $checksum := dict "checksum/configuration" (include "ccf-member-agent.configuration" . | sha256sum) }}
       {{- $defaults := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp" }}

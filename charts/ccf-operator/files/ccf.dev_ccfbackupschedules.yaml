@@ -3,6 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: ccfbackupschedules.ccf.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: ccf.dev
   names:
@@ -24,57 +27,46 @@ spec:
       type: string
       jsonPath: .spec.network
       description: Name of the CCFNetwork to back up.
-      priority: 0
     - name: Schedule
       type: string
       jsonPath: .spec.schedule
       description: Schedule in cron format.
-      priority: 0
     - name: Scheduled
       type: string
       jsonPath: .status.conditions[?(@.type=="Scheduled")].status
       description: Whether the schedule is creating backups.
-      priority: 0
     - name: Last
       type: date
       jsonPath: .status.lastScheduledAt
       description: Time since the last backup was due.
-      priority: 0
     - name: Verified
       type: date
       jsonPath: .status.verified.completedAt
       description: Age of the most recent verified backup.
-      priority: 0
     - name: TxID
       type: string
       jsonPath: .status.verified.txID
       description: Last transaction in the most recent verified backup.
-      priority: 0
     - name: Failing
       type: string
       jsonPath: .status.conditions[?(@.type=="Failing")].status
       description: Whether the schedule is failing now.
-      priority: 0
     - name: Last failure
       type: string
       jsonPath: .status.lastFailure.reason
       description: Cause of the last failure.
-      priority: 0
     - name: Failed backup
       type: string
       jsonPath: .status.lastFailure.backup
       description: Name of the CCFBackup that the last failure concerns.
-      priority: 0
     - name: Failed
       type: date
       jsonPath: .status.lastFailure.at
       description: Time since the last failure.
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
       description: Time since the object was created.
-      priority: 0
     - name: Message
       type: string
       jsonPath: .status.conditions[?(@.type=="Scheduled")].message

@@ -3,6 +3,9 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: ccfrecoverydecisions.ccf.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: ccf.dev
   names:
@@ -24,27 +27,22 @@ spec:
       type: string
       jsonPath: .spec.network
       description: Name of the CCFNetwork.
-      priority: 0
     - name: Action
       type: string
       jsonPath: .spec.action
       description: Action that the decision requests.
-      priority: 0
     - name: Volume
       type: string
       jsonPath: .spec.volume
       description: PVC that the decision applies to, if any.
-      priority: 0
     - name: State
       type: string
       jsonPath: .status.state
       description: Whether the decision was applied or refused.
-      priority: 0
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
       description: Time since the object was created.
-      priority: 0
     - name: Message
       type: string
       jsonPath: .status.message

@@ -24,6 +24,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end }}
 
+{{- /* Flux can add the commit to the chart's version after a "+". Pods omit it, or every commit would restart them. */ -}}
+{{- define "ccf-operator.podLabels" -}}
+{{- $chart := printf "%s-%s" .Chart.Name (.Chart.Version | splitList "+" | first) }}
+{{- set (include "ccf-operator.labels" . | fromYaml) "helm.sh/chart" $chart | toYaml }}
+{{- end }}
+
 {{- /* Returns one name for each shard. It names the shard's Deployment, Lease and PodDisruptionBudget. */ -}}
 {{- define "ccf-operator.shardNames" -}}
 {{- $name := include "ccf-operator.fullname" . }}
@@ -78,6 +84,45 @@ capabilities:
 {{- /* `helm upgrade --reuse-values` omits values that the previous chart lacks, so this needs a default. */ -}}
 {{- define "ccf-operator.makesNetworkPolicies" -}}
 {{- if dig "enabled" true (default dict .Values.networkPolicies) }}yes{{ end }}
+{{- end }}
+
+{{- /* Helm, Argo CD and Flux each need their own annotation to keep an object that is no longer in the source. */ -}}
+{{- define "ccf-operator.keepAnnotations" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end }}
+
+{{- define "ccf-operator.installsDeletionPolicies" -}}
+{{- $mode := dig "policies" "Auto" (default dict .Values.deletionProtection) }}
+{{- $served := .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" }}
+{{- /* Without a cluster, `helm template` knows no kinds, so the Kubernetes version decides. */}}
+{{- if not (.Capabilities.APIVersions.Has "apps/v1/Deployment") }}
+{{- $served = or $served (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+{{- end }}
+{{- $isTenant := and .Values.watchNamespaces (not .Values.crd.install) }}
+{{- if or (eq $mode "Always") (and (eq $mode "Auto") $served (not $isTenant)) }}yes{{ end }}
+{{- end }}
+
+{{- /* Takes an API group and a resource. The defaults are explicit, because server-side apply treats this as one value. */ -}}
+{{- define "ccf-operator.matchDeletion" -}}
+matchPolicy: Equivalent
+namespaceSelector: {}
+objectSelector: {}
+resourceRules:
+  - apiGroups: [{{ first . | quote }}]
+    apiVersions: ["*"]
+    resources: [{{ last . }}]
+    operations: [DELETE]
+    scope: "*"
+{{- end }}
+
+{{- /* Takes the CEL variable of a network. `kubectl ccf check` recognizes the message by "spec.deletionProtection". */ -}}
+{{- define "ccf-operator.deletionRefusal" -}}
+'CCFNetwork ' + {{ . }}.metadata.name + ' is protected from deletion. If a forced sync caused this request, correct
+{{- " " }}the manifest. To delete the network, first set spec.deletionProtection to false. With Flux or Argo CD, sync that
+{{- " " }}change before the commit that removes the network. Otherwise, run: kubectl patch ccf ' + {{ . }}.metadata.name
+{{- " " }}+ ' -n ' + request.namespace + ' --type merge -p \'{"spec":{"deletionProtection":false}}\''
 {{- end }}
 
 {{- /* The RBAC rules that the operator needs in every watched namespace. */ -}}

@@ -3,7 +3,7 @@
        deleting a CRD would delete every network. */ -}}
 {{- range $path, $_ := .Files.Glob "files/ccf.dev_*.yaml" }}
 {{- $crd := $.Files.Get $path | fromYaml }}
-{{- $_ := set $crd.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
+{{- $_ := set $crd.metadata "annotations" (include "ccf-operator.keepAnnotations" $ | fromYaml) }}
 {{- $_ := set $crd.metadata "labels" (include "ccf-operator.labels" $ | fromYaml) }}
 ---
 {{ toYaml $crd }}

@@ -22,7 +22,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (include "ccf-operator.labels" . | fromYaml) $shardLabels | toYaml | nindent 8 }}
+        {{- merge (include "ccf-operator.podLabels" . | fromYaml) $shardLabels | toYaml | nindent 8 }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -46,9 +46,17 @@ They must not be in the category `all`, because `kubectl delete all --all` would
 namespace.
 """
 
+_NEVER_PRUNED = {
+    "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+    "kustomize.toolkit.fluxcd.io/prune": "disabled",
+}
+"""The annotations that keep Argo CD and Flux from deleting a CRD, and with it all objects of its kind."""
+
 
 def _column(name: str, path: str, description: str, kind: str = "string", priority: int = 0) -> Schema:
-    return {"name": name, "type": kind, "jsonPath": path, "description": description, "priority": priority}
+    """Return a printer column. The API server drops `priority: 0`, which Argo CD would report as drift."""
+    column: Schema = {"name": name, "type": kind, "jsonPath": path, "description": description}
+    return {**column, "priority": priority} if priority else column
 
 
 PRINTER_COLUMNS: tuple[Schema, ...] = (
@@ -380,6 +388,6 @@ def _definition(
     return {
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
-        "metadata": {"name": f"{plural}.{labels.GROUP}"},
+        "metadata": {"name": f"{plural}.{labels.GROUP}", "annotations": dict(_NEVER_PRUNED)},
         "spec": {"group": labels.GROUP, "names": names, "scope": "Namespaced", "versions": [version]},
     }

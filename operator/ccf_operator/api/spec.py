@@ -511,6 +511,11 @@ class CCFNetworkSpec(ApiModel):
         "share. After the service is created, this field is immutable, and you change the threshold with a governance "
         "proposal.",
     )
+    deletion_protection: bool | None = Field(
+        default=None,
+        description="If true, the chart's admission policies refuse to delete this network or its namespace. Requires "
+        "Kubernetes 1.30.",
+    )
     storage: Storage = Field(
         default_factory=Storage, description="Settings of the volume that holds each node's ledger."
     )

@@ -1,0 +1,109 @@
+"""A real API server enforces the chart's deletion policies, and the real namespace controller deletes namespaces."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import uuid
+
+import pytest
+
+from integration.conftest import CHART, OPERATOR_USER, REPOSITORY
+from integration.control_plane import controlled, running
+from integration.manifests import minimal
+from integration.objects import until
+
+CRD = "ccfnetworks.ccf.dev"
+
+
+@pytest.fixture(scope="module")
+def cluster(binaries, helm, tmp_path_factory):
+    """A separate cluster with two releases, because the policies apply to all namespaces."""
+    with running(binaries, tmp_path_factory.mktemp("protected"), OPERATOR_USER) as plane:
+        plane.install_crds(REPOSITORY / "crds")
+        for release in ("first", "second"):
+            helm("install", release, str(CHART), "--set=crd.install=false", f"--kubeconfig={plane.kubeconfig}")
+        yield plane
+
+
+def succeeds(cluster, *arguments, manifest=None) -> str:
+    done = cluster.kubectl(*arguments, stdin=json.dumps(manifest))
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def refusal(cluster, *arguments, manifest=None) -> str:
+    done = cluster.kubectl(*arguments, stdin=json.dumps(manifest))
+    assert done.returncode != 0, done.stdout
+    assert "spec.deletionProtection" in done.stderr
+    return done.stderr
+
+
+def follow(cluster, message: str) -> None:
+    succeeds(cluster, *shlex.split(message.partition("run: kubectl ")[2]))
+
+
+async def until_deletion(cluster, *target: str, allowed: bool) -> None:
+    """Wait for the API server, which caches the policies and their parameters."""
+
+    async def probe():
+        done = cluster.kubectl("delete", *target, "--dry-run=server")
+        return (done.returncode == 0) == allowed or None
+
+    await until(f"deleting {target} is allowed: {allowed}", probe)
+
+
+def new_namespace(cluster, **spec) -> str:
+    """Create a namespace with the network `bank`, an unprotected network and a PVC."""
+    name = f"test-{uuid.uuid4().hex[:10]}"
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    items = [
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}},
+        {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "ledger"}, "spec": claim},
+        {**minimal(), "metadata": {"name": "another"}},
+        minimal(**spec),
+    ]
+    succeeds(cluster, "apply", "-n", name, "-f-", manifest={"apiVersion": "v1", "kind": "List", "items": items})
+    return name
+
+
+@pytest.fixture
+async def protected(cluster) -> str:
+    name = new_namespace(cluster, deletionProtection=True)
+    await until_deletion(cluster, "namespace", name, allowed=False)
+    return name
+
+
+async def test_protected_network_is_deleted_only_after_the_command_in_the_refusal(cluster, protected) -> None:
+    delete = ("delete", "ccf", "bank", "-n", protected, "--wait=false")
+    for cascade in ("foreground", "background", "orphan"):  # Argo CD prunes with the first, and Flux with the second.
+        refusal(cluster, *delete, f"--cascade={cascade}")
+    refusal(cluster, "apply", "--force", "-n", protected, "-f-", manifest=minimal(storage={"size": "20GB"}))
+    refusal(cluster, "replace", "--force", "-n", protected, "-f-", manifest=minimal())
+    message = refusal(cluster, "delete", "--raw", f"/apis/ccf.dev/v1alpha1/namespaces/{protected}/ccfnetworks")
+    assert "Flux or Argo CD" in message
+    follow(cluster, message)
+    succeeds(cluster, *delete)
+
+
+async def test_namespace_and_its_pvcs_are_deleted_only_without_protection(cluster, protected, tmp_path) -> None:
+    unprotected = new_namespace(cluster)
+    with controlled(cluster, tmp_path):
+        message = refusal(cluster, "delete", "namespace", protected)
+        kept = json.loads(succeeds(cluster, "get", "ccf,pvc", "-n", protected, "-ojson"))["items"]
+        assert [one["metadata"].get("deletionTimestamp") for one in kept] == [None] * 3
+        succeeds(cluster, "delete", "namespace", unprotected, "--wait=false")
+        follow(cluster, message)
+        await until_deletion(cluster, "namespace", protected, allowed=True)
+        succeeds(cluster, "delete", "namespace", protected, unprotected, "--ignore-not-found", "--timeout=120s")
+    for name in (protected, unprotected):
+        assert not succeeds(cluster, "get", "ccf,pvc", "-n", name, "-oname")
+
+
+async def test_crd_is_deleted_only_after_the_command_in_the_refusal(cluster, protected) -> None:
+    delete = ("delete", "crd", "--dry-run=server")
+    succeeds(cluster, *delete, "ccfbackups.ccf.dev")
+    refusal(cluster, "delete", "--raw", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All")
+    follow(cluster, refusal(cluster, *delete, CRD))
+    succeeds(cluster, *delete, CRD)
+    succeeds(cluster, "annotate", "crd", CRD, "ccf.dev/allow-deletion-")

@@ -188,6 +188,7 @@ crd: $(STAMP) ## Generate the CRDs and their reference pages from the models
 
 docs: crd ## Generate the reference pages, the recovery diagram and the dashboard from the code
 	$(BIN)/python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
+	$(BIN)/python -m hack.kustomize_config operator/ccf_operator/cli/new_network/kustomizeconfig.yaml
 	$(BIN)/python -m hack.cli_reference docs/reference/cli.md
 	$(BIN)/python -m hack.conditions_page docs/reference/conditions.md
 	$(BIN)/python -m hack.chart_values_page docs/reference/chart-values.md

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from importlib import resources
 
 import yaml
 
@@ -19,6 +20,7 @@ MANIFEST = "network.yaml"
 DEVELOPMENT_LABEL = f"{labels.GROUP}/development"
 """Marks a CCFNetwork that `create --dev` may apply again."""
 
+_REFERENCES = "kustomizeconfig.yaml"
 _HEADER = """\
 # To see the other fields, run: kubectl explain ccfnetwork.spec
 # members, constitution and recoveryThreshold are initial values. After the service is created, you change them with
@@ -140,9 +142,13 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
         "kind": "Kustomization",
         **({"namespace": blueprint.namespace} if blueprint.namespace else {}),
         "resources": [MANIFEST],
-        "generatorOptions": {"disableNameSuffixHash": True},  # The references in the spec are immutable.
+        "configurations": [_REFERENCES],
         "configMapGenerator": [
-            {"name": f"{blueprint.name}-{folder}", "files": [f"{folder}/{name}" for name in files]}
+            {
+                "name": f"{blueprint.name}-{folder}",
+                "files": [f"{folder}/{name}" for name in files],
+                "options": {"disableNameSuffixHash": True},  # The references in the spec are immutable.
+            }
             for folder, files in blueprint.folders.items()
         ],
     }
@@ -150,6 +156,7 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
     return {
         **{f"{folder}/{name}": text for folder, files in blueprint.folders.items() for name, text in files.items()},
         MANIFEST: header + _to_yaml(network_manifest(blueprint)),
+        _REFERENCES: (resources.files(__package__) / _REFERENCES).read_text(encoding="utf-8"),
         "kustomization.yaml": _to_yaml(kustomization),
     }
 

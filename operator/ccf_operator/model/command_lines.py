@@ -13,6 +13,9 @@ from dataclasses import dataclass
 
 from ccf_operator.model import labels
 
+KEPT_BY_FLUX = "--field-manager=ccf-admin"
+"""Flux removes the fields of every manager whose name starts with `kubectl`, even those that Git does not set."""
+
 _PLACEHOLDER = re.compile(r"\{\w+\}")
 
 
@@ -52,7 +55,7 @@ class NetworkCommands:
 
     def patch(self, merge_patch: str) -> str:
         """Return the command that applies a JSON merge patch to the CCFNetwork."""
-        return self.kubectl("patch", "ccf", self.network, "--type", "merge", "-p", merge_patch)
+        return self.kubectl("patch", "ccf", self.network, KEPT_BY_FLUX, "--type", "merge", "-p", merge_patch)
 
     def propose(self, proposal: object, file: str) -> str:
         """Return the command that writes a proposal to a file and submits it."""

@@ -52,9 +52,9 @@ class Kubectl:
             raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
         return output.decode(errors="replace")
 
-    async def get(self, kind: str, name: str) -> Object | None:
+    async def get(self, kind: str, name: str, *options: str) -> Object | None:
         """Return an object, or None if it does not exist. Raises KubectlFailed for other errors."""
-        text = await self.run("get", kind, name, "--ignore-not-found", "--output", "json")
+        text = await self.run("get", kind, name, "--ignore-not-found", "--output", "json", *options)
         found: Object | None = json.loads(text) if text.strip() else None
         return found
 

@@ -39,6 +39,7 @@ class Network:
     spec: Mapping[str, Any]
     status: NetworkStatus
     pods: Mapping[str, Pod] = field(default_factory=dict)
+    metadata: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def foreign_pods(self) -> list[Pod]:
@@ -51,7 +52,7 @@ class Network:
 async def load(kubectl: Kubectl, name: str) -> Network:
     """Load the network with this name. Raises Failure if it does not exist or cannot be read."""
     try:
-        raw = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name)
+        raw = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", name, "--show-managed-fields")
         if raw is None:
             where = f"namespace {kubectl.namespace}" if kubectl.namespace else "the current namespace"
             raise Failure(
@@ -93,6 +94,7 @@ def from_objects(raw: Object, pods: list[Object]) -> Network:
         raw.get("spec") or {},
         status,
         {pod["metadata"]["name"]: _pod(pod) for pod in pods},
+        metadata,
     )
 
 

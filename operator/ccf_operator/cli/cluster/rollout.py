@@ -9,6 +9,7 @@ from typing import Any
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
 from ccf_operator.api.spec import CCFNetworkSpec, Rebalance
 from ccf_operator.ccf.versions.upgrades import Refused
+from ccf_operator.cli.cluster.gitops import Tool, managing_tool
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.tolerant_reading import UPGRADE, known_parts, read_spec
 from ccf_operator.cli.errors import Exit, Failure
@@ -80,7 +81,14 @@ def abort_patch(network: Network) -> Patch:
             "of other previous settings.",
             f"Revert your last change to the spec: {kubectl_command('edit', 'ccf', network.name)}",
         )
+    if is_paused(network) and managing_tool(network.metadata) in (Tool.FLUX, Tool.ARGO_CD):
+        return {"spec": changed}  # After the next sync, only the pause would hold back the aborted rollout.
     return {"spec": {**changed, "rollout": {"paused": False}}}
+
+
+def is_paused(network: Network) -> bool:
+    """Return whether the spec pauses rollouts."""
+    return bool((network.spec.get("rollout") or {}).get("paused"))
 
 
 def _check_settings_are_known(network: Network, settings: str | None) -> None:

@@ -34,7 +34,7 @@ from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.domain.backups.conditions import is_finished
 from ccf_operator.domain.backups.verification import is_verification_pending
 from ccf_operator.model import labels
-from ccf_operator.model.command_lines import kubectl_command, plugin_command
+from ccf_operator.model.command_lines import KEPT_BY_FLUX, kubectl_command, plugin_command
 
 _RESOURCE = f"{labels.BACKUP_PLURAL}.{labels.GROUP}"
 _POLL_SECONDS = 1.0
@@ -119,7 +119,7 @@ async def verify_backup(kubectl: Kubectl, name: BackupName, output: Output = For
         if await kubectl.get(_RESOURCE, name) is None:
             raise _no_backup(name)
         request = f"{labels.VERIFY_REQUEST}={datetime.now(UTC).isoformat()}"
-        await kubectl.run("annotate", _RESOURCE, name, request, "--overwrite")
+        await kubectl.run("annotate", _RESOURCE, name, request, "--overwrite", KEPT_BY_FLUX)
         status = await _follow(kubectl, name, output)
     except KubectlFailed as error:
         raise cluster_failure(error) from error

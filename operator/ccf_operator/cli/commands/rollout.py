@@ -8,22 +8,26 @@ from datetime import UTC, datetime
 from typing import Annotated, Any
 
 import typer
+import yaml
 
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster import rollout as patches
+from ccf_operator.cli.cluster.gitops import Tool, managing_tool, overridden_fields
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.status_text import with_flags_in_text
-from ccf_operator.cli.display.terminal import console
+from ccf_operator.cli.display.terminal import console, warn
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import KEPT_BY_FLUX, plugin_command
 
 rollout = typer.Typer(
     no_args_is_help=True,
     help="Inspect and control the rolling replacement of nodes.\n\nAll commands except status change the "
-    "network's spec. If you keep the spec in Git, make the change there instead. Use --dry-run to print it.",
+    "network's spec. If Flux, Argo CD or Helm manages the network, they print the change to commit.",
 )
 
 Node = Annotated[
@@ -106,10 +110,36 @@ async def _patch(kubectl: Kubectl, name: str, make: Callable[[Network], dict[str
     network = await load(kubectl, name)
     patch = make(network)
     kind = f"{labels.PLURAL}.{labels.GROUP}"
+    tool = managing_tool(network.metadata)
+    manager = KEPT_BY_FLUX if tool is Tool.FLUX else "--field-manager=kubectl-ccf"
     try:
         result = await kubectl.within(network.namespace).run(
-            *("patch", kind, name, "--type", "merge", "--field-manager", "kubectl-ccf", "--patch", json.dumps(patch))
+            *("patch", kind, name, "--type", "merge", manager, "--patch", json.dumps(patch))
         )
     except KubectlFailed as error:
         raise cluster_failure(error) from error
     console().print(result.strip(), soft_wrap=True)
+    if tool is not None:
+        warn(commit_advice(network, tool, patch))
+
+
+def commit_advice(network: Network, tool: Tool, patch: dict[str, Any]) -> str:
+    """Explain what a tool does to a patch of this network, and show the change to commit."""
+    change = dict(patch["spec"])
+    is_rollback = change.keys() != {"rollout"}
+    if is_rollback:
+        change.pop("rollout", None)  # With `paused: false` in Git, the tool would undo every later pause.
+    if fields := overridden_fields(network.metadata, network.spec, {"spec": change}):
+        effect = f"It will undo this change, because your manifest sets {', '.join(fields)}. Commit this change now"
+    else:
+        effect = "It undoes this change only if your manifest sets these fields. In that case, commit this change"
+    text = yaml.safe_dump({"spec": change}, sort_keys=False)
+    hint = " (remove the fields that are null)" if ": null\n" in text else ""
+    advice = f"{tool} manages this network. {effect}{hint}:\n\n{text}"
+    if not is_rollback or tool is Tool.HELM:
+        return advice.rstrip()
+    if patches.is_paused(network):
+        step, verb = "The rollout stays paused. After your commit is applied, start the rollback:", "resume"
+    else:
+        step, verb = "Until then, the aborted rollout can start again. To prevent that, run:", "pause"
+    return f"{advice}\n{step}\n  {with_flags(plugin_command('rollout', verb, network.name))}"

@@ -12,6 +12,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
+from ccf_operator.cli.cluster.gitops import managing_tool
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import sentence
@@ -60,6 +61,8 @@ def _adapted(text: str, network: Network, flags: Sequence[str]) -> list[Text | C
             # The user's own flags, or their defaults, already select the network's namespace.
             command = re.sub(rf"(kubectl ccf [^|&;]*?) -n {re.escape(network.namespace)}(?!\S)", r"\1", command)
             parts[position] = Commands(taints if is_template else ((with_flags(command, flags), note),))
+    if " patch ccf " in text and (tool := managing_tool(network.metadata)) is not None:
+        parts.append(Text(f"{tool} undoes the patch if your manifest sets that field. In that case, commit it."))
     return parts
 
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from ccf_operator.ccf.governance.gov_api import trigger_ledger_chunk
 from ccf_operator.cli.arguments.key_files import key_directory
 from e2e.conftest import FAST_SPEC
 from e2e.gitops.repository import BASE, MANIFEST
@@ -21,7 +22,7 @@ from e2e.harness.consortium import Consortium, retry
 from e2e.harness.environment import Environment
 from e2e.harness.kubectl import Object
 from e2e.harness.network import Network
-from e2e.harness.waiting import eventually
+from e2e.harness.waiting import eventually, throughout
 from integration.bucket import KEYS
 from members import GeneratedMember
 from required_actions import nodes_to_trust
@@ -89,6 +90,11 @@ class User:
     def wait_until_healthy(self, app: App = App.NETWORK) -> None:
         self.wait_for_report("is synced and healthy", lambda report: report.synced and report.healthy, app)
 
+    def check_not_healthy(self) -> None:
+        """Check that the tool has applied the network, and that its health check does not pass afterwards."""
+        self.wait_for_report("is synced but not healthy", lambda report: report.synced and not report.healthy)
+        throughout("the network is not healthy", lambda: not self.tool.report(App.NETWORK).healthy, during=6, every=1)
+
     def provoke_self_heal(self) -> None:
         """Change a harmless field that Git sets, and wait until the tool has applied the CCFNetwork again."""
         in_git = self.spec()["deletionProtection"]
@@ -140,7 +146,7 @@ def install_and_open(user: User) -> None:
     user.tool.refresh(App.NETWORK)
     user.create_backup_secret()
     bank.wait_for_phase("AwaitingOpen")
-    user.wait_for_report("is not healthy before it is open", lambda report: not report.healthy)
+    user.check_not_healthy()
     retry("the members open the service", lambda: bank.consortium.open(bank.interface()))
     bank.wait_for("every node serves", lambda status: (status["phase"], status["readyNodes"]) == ("Running", "3/3"))
     retry("the journal is installed", lambda: bank.consortium.install_app(bank.interface()))
@@ -228,8 +234,9 @@ def lose_quorum_and_recover(user: User) -> None:
     bank.kill(*bank.serving()[:2])
     bank.wait_for_phase("AwaitingMembers")
     user.provoke_self_heal()
-    user.wait_for_report("is not healthy during the recovery", lambda report: not report.healthy)
+    user.check_not_healthy()
     bank.let_members_recover()
+    user.tool.refresh(App.NETWORK)
     user.wait_until_healthy()
     bank.writer.wait_for_more()
     assert bank.missing() == []
@@ -278,7 +285,7 @@ def restore_into_empty_namespace(user: User) -> None:
     user.create_backup_secret()
     bank.adopt()
     bank.wait_for("approval is required", lambda status: status["reason"] == "ApprovalRequired")
-    user.wait_for_report("is not healthy during the restore", lambda report: not report.healthy)
+    user.check_not_healthy()
     bank.run_approval_command()
     bank.let_members_act_until("it runs", lambda status: (status["phase"], status["readyNodes"]) == ("Running", "3/3"))
     assert bank.status()["service"]["firstPublicKey"] == first_key
@@ -290,7 +297,7 @@ def restore_into_empty_namespace(user: User) -> None:
 def _back_up(bank: Network) -> None:
     """Back up every committed entry to the destination of the example's schedule."""
     # Before CCF 7.0.0, only a member can close the open ledger chunk.
-    bank.consortium.pass_actions(bank.interface(), [{"name": "trigger_ledger_chunk", "args": {}}])
+    bank.consortium.pass_actions(bank.interface(), [trigger_ledger_chunk()])
     [schedule] = bank.kubectl.list("ccfbackupschedules")
     spec = {"network": bank.name, "destination": schedule["spec"]["destination"]}
     bank.kubectl.apply(

@@ -15,6 +15,7 @@ import pytest
 from e2e.cluster.layout import HOST_ADDRESS
 from e2e.gitops.repository import Repository
 from e2e.gitops.tool import App, Tool
+from e2e.harness.consortium import retry
 from e2e.harness.environment import CHART, OPERATOR_NAMESPACE, RELEASE, Environment, install
 from e2e.harness.kubectl import KubectlFailed
 from e2e.harness.network import Network
@@ -74,7 +75,7 @@ def _remove_network(environment: Environment) -> None:
     release = {"metadata": {"finalizers": None}, "spec": {"deletionProtection": False}}
     with suppress(KubectlFailed):
         kubectl.run("patch", "ccf/bank", "--type=merge", "--patch", json.dumps(release))
-    kubectl.delete("namespace", [App.NETWORK])
+    retry("the namespace is deleted", lambda: kubectl.delete("namespace", [App.NETWORK]))
     environment.setting.faults.recycle_volumes()
 
 
@@ -83,5 +84,7 @@ def _remove_operator(environment: Environment) -> None:
     kubectl = environment.setting.kubectl.within(OPERATOR_NAMESPACE)
     command = [environment.helm, "template", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE]
     objects = subprocess.check_output(command, env=kubectl.environment(), text=True)
+    with suppress(KubectlFailed):  # The tool may have failed to install the CRD.
+        kubectl.run("annotate", "crd/ccfnetworks.ccf.dev", "ccf.dev/allow-deletion=true")
     kubectl.run("delete", "--ignore-not-found", "--filename=-", stdin=objects, timeout=120)
     kubectl.delete("namespace", [OPERATOR_NAMESPACE])

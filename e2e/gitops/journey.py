@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 import json
+import re
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
 import pytest
+import yaml
 
 from ccf_operator.ccf.governance.gov_api import trigger_ledger_chunk
 from ccf_operator.cli.arguments.key_files import key_directory
@@ -20,7 +22,7 @@ from e2e.gitops.tool import App, Report, Tool
 from e2e.harness.cli_user import CliUser
 from e2e.harness.consortium import Consortium, retry
 from e2e.harness.environment import Environment
-from e2e.harness.kubectl import Object
+from e2e.harness.kubectl import KubectlFailed, Object
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
 from integration.bucket import KEYS
@@ -68,8 +70,9 @@ class User:
     cli: CliUser
 
     def edit_spec(self, **fields: object) -> None:
+        """Replace fields of the spec in the work tree. None removes a field."""
         with self.tool.repository.editing(MANIFEST) as network:
-            network["spec"] |= fields
+            network["spec"] = {name: value for name, value in (network["spec"] | fields).items() if value is not None}
 
     def commit(self, message: str, app: App = App.NETWORK) -> None:
         self.tool.repository.commit(message)
@@ -96,7 +99,7 @@ class User:
         throughout("the network is not healthy", lambda: not self.tool.report(App.NETWORK).healthy, during=6, every=1)
 
     def provoke_self_heal(self) -> None:
-        """Change a harmless field that Git sets, and wait until the tool has applied the CCFNetwork again."""
+        """Change a field that Git sets, and wait until the tool has applied the CCFNetwork again."""
         in_git = self.spec()["deletionProtection"]
         self.patch_spec(deletionProtection=not in_git)
         self.tool.refresh(App.NETWORK)
@@ -177,7 +180,7 @@ def stop_installing_crds(user: User) -> None:
     applied = "--for=jsonpath={.metadata.annotations.crds}=external"
     kubectl.run("wait", "serviceaccount/ccf-operator", applied, "--timeout=120s", timeout=150)
     user.wait_for_report("is healthy", lambda report: report.healthy, App.OPERATOR)
-    kubectl.run("get", "ccfnetworks,ccfbackups,ccfbackupschedules,ccfrecoverydecisions")
+    kubectl.run("get", "ccfnetworks,ccfbackups,ccfbackupschedules,ccfrecoverydecisions")  # Fails without a CRD.
     assert user.serving_uids() == before
 
     user.tool.set_chart_values({"crd": {"install": True}})
@@ -192,19 +195,25 @@ def pause_and_abort_rollout(user: User) -> None:
     bank.wait_for("the rollout waits for a vote", nodes_to_trust)
     user.wait_until_healthy()
 
-    print(user.cli.ccf("rollout", "pause", "bank"))
+    user.cli.ccf("rollout", "pause", "bank")
     user.provoke_self_heal()
     assert user.spec()["rollout"]["paused"]
-    user.cli.ccf("rollout", "resume", "bank")
 
-    aborted = user.cli.run("rollout", "abort", "bank", "--yes")
-    print(advice := aborted.stdout + aborted.stderr)
-    assert "commit" in advice.lower()
-    with user.tool.repository.editing(MANIFEST) as network:
-        del network["spec"]["env"]
-    user.commit("Abort the rollout")
-    user.wait_until_healthy()
+    aborted = user.cli.run("rollout", "abort", "bank")
+    print(aborted.stderr)
+    assert aborted.returncode == 0
+    assert "It will undo this change" in aborted.stderr
     user.provoke_self_heal()
+    assert user.spec()["env"]
+    assert user.spec()["rollout"]["paused"]
+
+    [change] = re.findall(r"^spec:\n(?:  .*\n)+", aborted.stderr, re.MULTILINE)
+    user.edit_spec(**yaml.safe_load(change)["spec"])
+    user.commit("Abort the rollout")
+    user.wait_for_report("is synced", lambda report: report.synced)
+    user.cli.ccf("rollout", "resume", "bank")
+    user.provoke_self_heal()
+    user.wait_until_healthy()
     assert not user.spec().get("env")
     eventually("only the original nodes run", lambda: user.serving_uids() == before, within=60)
 
@@ -276,9 +285,11 @@ def restore_into_empty_namespace(user: User) -> None:
     bank.check_nothing_is_missing()
     first_key = bank.status()["service"]["firstPublicKey"]
     _back_up(bank)
+    with pytest.raises(KubectlFailed, match=REFUSAL):
+        bank.kubectl.delete("namespace", [NAMESPACE])
     with user.tool.suspended():
         user.patch_spec(deletionProtection=False)
-        bank.kubectl.delete("namespace", [NAMESPACE])
+        retry("the namespace is deleted", lambda: bank.kubectl.delete("namespace", [NAMESPACE]))
         bank.setting.faults.recycle_volumes()
 
     user.tool.refresh(App.NETWORK)

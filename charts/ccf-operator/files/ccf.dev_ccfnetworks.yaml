@@ -1081,12 +1081,23 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: Use a name with only lower-case letters, digits, '-' and '.'.
+                  ifEmpty:
+                    description: What the operator does if the location is empty. Fail, the default, reports an error and
+                      retries. Create starts a new service. A location that is unreachable or damaged never counts as empty.
+                      Create cannot be used with backup or source.volumeSnapshot.
+                    type: string
+                    enum:
+                    - Fail
+                    - Create
                 required:
                 - source
                 x-kubernetes-validations:
                 - rule: '!has(self.source.volumeSnapshot) || !has(self.backup)'
                   message: backup cannot be used with source.volumeSnapshot, because a VolumeSnapshot holds only one backup.
                     Remove backup.
+                - rule: '!has(self.ifEmpty) || self.ifEmpty != ''Create'' || (!has(self.backup) && !has(self.source.volumeSnapshot))'
+                  message: 'ifEmpty: Create cannot be used with backup or source.volumeSnapshot, because a backup that you
+                    name must exist. Remove ifEmpty.'
               certificates:
                 description: Settings of the node and service certificates. Members renew certificates with governance proposals.
                 type: object
@@ -5810,6 +5821,43 @@ spec:
                 required:
                 - at
                 - decision
+              backupSearches:
+                description: 'Searches for the backups of an earlier network, in the source of `spec.restore.ifEmpty: Create`
+                  and, until a new service is open, in the destinations of its schedules.'
+                type: array
+                items:
+                  type: object
+                  properties:
+                    schedule:
+                      description: CCFBackupSchedule whose destination is searched. Absent for `spec.restore.source`.
+                      type: string
+                    pod:
+                      description: Name of the pod that searches. It changes with the location.
+                      type: string
+                    result:
+                      description: Pending, Empty, Found (backups of another network), Own (backups of this network) or Failed.
+                        The operator retries a failed search.
+                      type: string
+                      enum:
+                      - Pending
+                      - Empty
+                      - Found
+                      - Own
+                      - Failed
+                      - Other
+                    message:
+                      description: Human-readable description of the result.
+                      type: string
+                    since:
+                      description: Time when the result last changed.
+                      type: string
+                      format: date-time
+                  required:
+                  - pod
+                  - since
+              initialRestore:
+                description: Internal.
+                type: string
               operatorMember:
                 description: State of the operator member. Set if `spec.governance.operatorMember` is configured.
                 type: object

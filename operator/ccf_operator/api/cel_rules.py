@@ -448,6 +448,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "backup cannot be used with source.volumeSnapshot, because a VolumeSnapshot holds only one backup. "
             "Remove backup.",
         ),
+        Rule(
+            "!has(self.ifEmpty) || self.ifEmpty != 'Create' || (!has(self.backup) && !has(self.source.volumeSnapshot))",
+            "ifEmpty: Create cannot be used with backup or source.volumeSnapshot, because a backup that you name must "
+            "exist. Remove ifEmpty.",
+        ),
     ),
     ".spec.restore.source": LOCATION_RULES,
     ".spec.members[].certificate": _pem_source("CERTIFICATE"),

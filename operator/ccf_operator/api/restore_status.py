@@ -1,4 +1,4 @@
-"""These models report orphaned volumes, their adoption, and evidence that the status itself is outdated."""
+"""These models report backup searches, orphaned volumes, their adoption, and evidence that the status is outdated."""
 
 from __future__ import annotations
 
@@ -19,6 +19,38 @@ class RestoredBackup(StatusModel):
     warning: str | None = Field(
         default=None, description="Why this may be the wrong backup. Set only if spec.restore names no backup."
     )
+
+
+class SearchResult(OpenEnum):
+    """What a backup location holds."""
+
+    PENDING = "Pending"
+    EMPTY = "Empty"
+    FOUND = "Found"
+    OWN = "Own"
+    FAILED = "Failed"
+    OTHER = "Other"
+
+
+class BackupSearch(StatusModel):
+    """A search of one location for the backups of an earlier network."""
+
+    schedule: str | None = Field(
+        default=None, description="CCFBackupSchedule whose destination is searched. Absent for `spec.restore.source`."
+    )
+    pod: str = Field(description="Name of the pod that searches. It changes with the location.")
+    result: SearchResult = Field(
+        default=SearchResult.PENDING,
+        description="Pending, Empty, Found (backups of another network), Own (backups of this network) or Failed. The "
+        "operator retries a failed search.",
+    )
+    message: str = Field(default="", description="Human-readable description of the result.")
+    since: Moment = Field(description="Time when the result last changed.")
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the content of the location is known."""
+        return self.result in (SearchResult.EMPTY, SearchResult.FOUND, SearchResult.OWN)
 
 
 class OrphanedVolume(StatusModel):

@@ -313,6 +313,17 @@ class Restore(ApiModel):
         description="Name of the backup to restore. Defaults to the backup that reaches furthest in the ledger. "
         "Required if the location has several branches or an unreadable manifest.",
     )
+    if_empty: Literal["Fail", "Create"] | None = Field(
+        default=None,
+        description="What the operator does if the location is empty. Fail, the default, reports an error and retries. "
+        "Create starts a new service. A location that is unreachable or damaged never counts as empty. Create cannot "
+        "be used with backup or source.volumeSnapshot.",
+    )
+
+    @property
+    def may_create(self) -> bool:
+        """Whether an empty location starts a new service."""
+        return self.if_empty == "Create" and self.backup is None and self.source.volume_snapshot is None
 
 
 class Certificates(ApiModel):

@@ -1,7 +1,7 @@
-"""Run a backup task in a helper pod: `python -m ccf_operator.backup copy|verify|find|restore --order JSON ...`.
+"""Run a backup task in a helper pod: `python -m ccf_operator.backup copy|verify|find|search|restore --order JSON ...`.
 
 `copy` backs up the ledger on a volume and does not write to that volume. `verify` checks an existing backup, and `find`
-only reads its manifest. `restore` writes a backup to an empty volume.
+only reads its manifest. `search` reports whether a location has backups. `restore` writes one to an empty volume.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from pathlib import Path
 
+from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.backup.activity import Activity, NoProgress, run_with_deadline
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.backup.finding import find_stored
@@ -21,9 +22,11 @@ from ccf_operator.backup.manifest import BadManifest
 from ccf_operator.backup.object_store import Corrupted
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
+from ccf_operator.backup.searching import search
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import verify_stored, verify_volume
-from ccf_operator.contract import backup_report, scan_report
+from ccf_operator.contract import backup_report, backup_search, scan_report
+from ccf_operator.contract.backup_listing import parse_location
 from ccf_operator.contract.backup_order import copy_order, restore_order, verify_order
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.contract.scan_report import ScanReport
@@ -37,7 +40,7 @@ _FAILURES = (StoreFailed, Corrupted, BadManifest, NotRestored, NoProgress, OSErr
 def main(arguments: Sequence[str]) -> int:
     """Run the command in `arguments`, write its report, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.backup", description=__doc__)
-    commands = {"copy": _copy, "verify": _verify, "find": _find, "restore": _restore}
+    commands = {"copy": _copy, "verify": _verify, "find": _find, "search": _search, "restore": _restore}
     parser.add_argument("command", choices=commands)
     parser.add_argument("--order", required=True, help="Parameters of the task, as JSON.")
     parser.add_argument("--volume", type=Path, help="Mount path of the ledger volume.")
@@ -45,6 +48,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--store", type=Path, help="Mount path of the bucket credentials or of the PVC that holds the backups."
     )
+    parser.add_argument("--own", nargs="*", default=(), help="UIDs of the networks whose backups a search expects.")
     parser.add_argument("--termination-log", type=Path, default=TERMINATION_LOG, help="File to write the report to.")
     options = parser.parse_args(arguments)
     failed, report = commands[options.command](options)
@@ -101,6 +105,15 @@ def _find(options: argparse.Namespace) -> tuple[bool, str]:
     except _FAILURES as error:
         report = _report_failure(error)
     return report.existing is None, backup_report.dump_report(report)
+
+
+def _search(options: argparse.Namespace) -> tuple[bool, str]:
+    try:
+        result, message = search(parse_location(options.order), options.store, options.own)
+    except _FAILURES as error:
+        result, message = SearchResult.FAILED, _error_text(error)
+    say("searched", result=result, detail=message)
+    return result is SearchResult.FAILED, backup_search.dump_report(result, message)
 
 
 def _restore(options: argparse.Namespace) -> tuple[bool, str]:

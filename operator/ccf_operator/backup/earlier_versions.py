@@ -33,6 +33,13 @@ class EarlierVersions:
         grant = "If the bucket is versioned, grant s3:ListBucketVersions and s3:GetObjectVersion to find deleted data."
         return f"{missing} {grant}" if self._is_denied else missing
 
+    def exist_in(self, directory: str) -> bool:
+        """Return whether a directory has hidden versions. A denied listing proves nothing, so it is a failure."""
+        found = self._list(f"{directory}/")
+        if self._is_denied:
+            raise StoreFailed(Failure.ACCESS_DENIED, "Grant s3:ListBucketVersions to rule out deleted backups.")
+        return bool(found)
+
     def read_file(self, digest: str, target: Path) -> None:
         """Like `BackupStore.read_file`, but use an earlier version if the current one is missing or damaged."""
         try:

@@ -41,7 +41,7 @@ def list_location(location: Location, mounted: Path) -> Listing:
         if location.prefix and (deleted := deleted_backups(versions.beyond(catalog), catalog)):
             listing.default, listing.warning = None, deleted
         elif not catalog.backups and not catalog.unreadable:
-            paths, listing.search_incomplete = _find_prefixes(store)
+            paths, listing.search_incomplete = find_prefixes(store)
             listing.prefixes = [_joined(location.prefix, path) for path in paths]
     except StoreFailed as error:
         return Listing(error=str(error), failure=error.failure)
@@ -79,7 +79,7 @@ def describe_catalog(catalog: Catalog) -> Listing:
     )
 
 
-def _find_prefixes(store: BackupStore) -> tuple[list[str], bool]:
+def find_prefixes(store: BackupStore) -> tuple[list[str], bool]:
     """Return the paths in `store` that have manifests, and whether some directories were not searched."""
     pending, outages = deque(store.directories("")), Outages()
     found, incomplete = [], False

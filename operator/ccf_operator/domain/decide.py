@@ -78,6 +78,8 @@ def decide(observation: Observation) -> Plan:
         decisions.report_outdated_status(draft, deletion)
         return _finish(draft, deletion)
 
+    # The result of a search decides between a restore and a new service.
+    first_node.search_for_backups(draft)
     # If a decision has just adopted orphaned volumes, no new service is created.
     first_node.ensure_first_node(draft)
 

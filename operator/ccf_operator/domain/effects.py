@@ -211,6 +211,13 @@ class ProbeImage(_PodEffect):
 
 
 @dataclass(frozen=True)
+class SearchBackups(_PodEffect):
+    """Create the pod that searches for backups. `location` is a BackupLocation as JSON, which is hashable."""
+
+    location: str
+
+
+@dataclass(frozen=True)
 class FillVolume(_VolumeEffect):
     """Create a PVC and the pod that restores a backup to it, unless they exist."""
 
@@ -612,6 +619,7 @@ Effect = (
     | CreateVolumeSnapshot
     | ScanVolume
     | ProbeImage
+    | SearchBackups
     | FillVolume
     | ShowVolume
     | HideVolume

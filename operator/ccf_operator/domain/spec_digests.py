@@ -205,8 +205,10 @@ def scanner_digest(spec: CCFNetworkSpec, image: str) -> str:
 
 
 def restore_digest(spec: CCFNetworkSpec) -> str | None:
-    """Return the digest of `spec.restore`, or None if it is not set."""
-    return digest(spec.restore.model_dump(mode="json", exclude_defaults=True)) if spec.restore is not None else None
+    """Return the digest of the fields that select the backup in `spec.restore`, or None if it is not set."""
+    if spec.restore is None:
+        return None
+    return digest(spec.restore.model_dump(mode="json", exclude_defaults=True, exclude={"if_empty"}))
 
 
 def probe_digest(spec: CCFNetworkSpec) -> str:

@@ -230,3 +230,13 @@ def restored_volume(network: str, uid: str) -> str:
 def restorer(network: str, uid: str) -> str:
     """Return the name of the pod that restores a backup onto a volume."""
     return f"{network}-{uid[:UID_CHARACTERS]}-restore"
+
+
+def searcher(network: str, digest: str) -> str:
+    """Return the name of the pod that searches a location for backups."""
+    return f"{network}-{digest}-search"
+
+
+def is_searcher(pod: str) -> bool:
+    """Return whether `searcher` returns this name."""
+    return pod.endswith("-search")

@@ -7,11 +7,13 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, CopyOptions, Verification
+from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
+from ccf_operator.contract.backup_listing import dump_location
 from ccf_operator.contract.backup_order import (
     CopyOrder,
     RestoreOrder,
@@ -19,6 +21,7 @@ from ccf_operator.contract.backup_order import (
     VerifyOrder,
     dump_order,
 )
+from ccf_operator.domain.effects import SearchBackups
 from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
@@ -183,6 +186,24 @@ def finder_pod(
         manifest["metadata"] |= {"ownerReferences": [{**owner, "controller": True}], "annotations": {}}
     _add_backup_metadata(manifest, backup)
     return manifest
+
+
+def searcher_pod(
+    spec: CCFNetworkSpec, network: NetworkRef, image: str, search: SearchBackups, adopted_from: list[str] | None
+) -> dict[str, Any]:
+    """Return the pod that searches a location. It has the verifier's role, which existing egress policies allow."""
+    source = BackupLocation.model_validate_json(search.location)
+    order, own = dump_location(location(source, network)), [network.uid, *(adopted_from or ())]
+    return helper_pod(
+        spec,
+        network,
+        name=search.pod,
+        role=labels.Role.VERIFIER,
+        container=operator_container(image, ["search", "--order", order, *_STORE, "--own", *own], module="backup"),
+        volumes=[store_volume(source)],
+        service_account=service_account(source),
+        extra_labels=identity_labels(source),
+    )
 
 
 def _add_backup_metadata(manifest: Mapping[str, Any], backup: BackupOrder) -> None:

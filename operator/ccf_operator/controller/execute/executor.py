@@ -43,7 +43,7 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render import helper_pods
 from ccf_operator.render.attested_pod import policy_copy
-from ccf_operator.render.backup_pods import restored_claim, restorer_pod
+from ccf_operator.render.backup_pods import restored_claim, restorer_pod, searcher_pod
 from ccf_operator.render.claim import claim, recreated_claim
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
 from ccf_operator.render.network_policy import OperatorPods, network_policy
@@ -242,6 +242,8 @@ class Executor:
                 return await create_helper(helper_pods.scanner_pod(spec, network, image, volume, claim_uid))
             case fx.ProbeImage():
                 return await create_helper(helper_pods.image_probe_pod(spec, network, effect))
+            case fx.SearchBackups():
+                return await create_helper(searcher_pod(spec, network, image, effect, status.service.adopted_from))
             case fx.FillVolume(volume):
                 wanted, restorer = restored_claim(spec, network, volume), restorer_pod(spec, network, image, volume)
                 checks.check_restore_source(network, await gateway.get_claim(namespace, volume), wanted)

@@ -246,8 +246,9 @@ def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ig
 def step_after_ignoring(context: ReadOnlyContext) -> str:
     """Return a verb phrase for what a new network does if an administrator ignores the orphaned volumes."""
     restored = names.restored_volume(context.name, context.uid)
-    backup_follows = context.spec.restore is not None and restored not in {it.name for it in orphaned_claims(context)}
-    return "restore the backup" if backup_follows else "start a new service"
+    if (restore := context.spec.restore) is None or restored in {it.name for it in orphaned_claims(context)}:
+        return "start a new service"
+    return "restore a backup, or start a new service if there is none" if restore.may_create else "restore the backup"
 
 
 def releases_of_adopted_pods(context: ReadOnlyContext) -> Iterator[ReleasePod]:

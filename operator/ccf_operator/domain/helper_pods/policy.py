@@ -20,6 +20,7 @@ class Kind(Enum):
 
     SCANNER = auto()
     IMAGE_PROBE = auto()
+    SEARCHER = auto()
     RESTORER = auto()
     HISTORY_SENDER = auto()
     BACKFILL = auto()
@@ -77,6 +78,7 @@ POLICIES: Mapping[Kind, Policy] = {
     Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=Hold.ALWAYS),
     # A probe has no start deadline, because it can still succeed after a slow image pull.
     Kind.IMAGE_PROBE: Policy(container="ccf", start_deadline=None, retry_after=timedelta(seconds=10)),
+    Kind.SEARCHER: Policy(run_deadline=timedelta(minutes=10), retry_after=timedelta(minutes=1)),
     Kind.RESTORER: Policy(retry_after=timedelta(minutes=1)),
     # The deadlines of the receiving pod cover the sender.
     Kind.HISTORY_SENDER: Policy(container=None, start_deadline=None, retry_after=timedelta()),
@@ -124,6 +126,8 @@ _KIND_BY_ROLE: Mapping[str, Kind] = {
 def kind_of(pod: PodView) -> Kind | None:
     """Return the kind of a helper pod, or None for any other pod."""
     kind = _KIND_BY_ROLE.get(pod.labels.get(ROLE, ""))
+    if kind is Kind.VERIFIER and names.is_searcher(pod.name):
+        return Kind.SEARCHER
     if kind is Kind.SCRUBBER and names.is_write_checker(pod.name):
         return Kind.WRITE_CHECKER
     return Kind.SPARE_SCRUBBER if kind is Kind.SCRUBBER and names.is_spare_scrubber(pod.name) else kind

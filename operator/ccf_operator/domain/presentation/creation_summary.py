@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.domain.cluster.pod_release import hinders_recreation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.deleted_claims import claims_to_recreate
@@ -68,8 +69,11 @@ def inputs_missing(problems: Iterable[str]) -> Message:
     return Message(join_sentences(*problems)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
 
 
-def restoring(observation: Observation) -> Message:
-    progress, has_failed = describe_restore(observation)
+def restoring(context: ReadOnlyContext) -> Message:
+    progress, has_failed = describe_restore(context.observation)
+    if search := next((one for one in context.status.backup_searches or () if not one.is_finished), None):
+        waits = "The operator restores or creates the service once it knows whether spec.restore.source has a backup."
+        progress, has_failed = join_sentences(waits, search.message), search.result is SearchResult.FAILED
     step = Step("Fix the problem that status.message reports. The operator retries the restore automatically.")
     return Message(progress).with_advice(for_person(ActionKind.FIX_INPUTS, step) if has_failed else None)
 

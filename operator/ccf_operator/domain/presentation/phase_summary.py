@@ -96,7 +96,7 @@ def _describe_reason(state: PhaseState) -> Message:
         case Reason.INPUTS_MISSING:
             return creation_summary.inputs_missing(context.observation.inputs.problems)
         case Reason.RESTORING:
-            return creation_summary.restoring(context.observation)
+            return creation_summary.restoring(context)
         case Reason.START_FAILED:
             assert facts.first_node is not None
             if state.phase is Phase.CREATING:

@@ -12,10 +12,19 @@ from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.restore import searches
 from ccf_operator.domain.restore.from_backup import awaits_backup
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import first_node_digest
 from ccf_operator.model.plurals import counted
+
+
+def search_for_backups(draft: Draft) -> None:
+    """Record the `spec.restore` that the network starts with, and search for backups that a new service would miss."""
+    draft.status.initial_restore = searches.initial_restore(draft)
+    found, effects = searches.updated_searches(draft)
+    draft.status.backup_searches = found or None
+    draft.add(*effects)
 
 
 def ensure_first_node(draft: Draft) -> None:
@@ -36,9 +45,9 @@ def plan_first_node(draft: Draft) -> None:
     """Add the first node of a new service."""
     _add_first_node(draft, new_volume(draft))
     draft.status.placement.rebalances_by_default = True
-    draft.add(
-        Event(EventReason.CREATING, f"The operator is creating a service with {counted(draft.spec.nodes, 'node')}.")
-    )
+    found = (one.message for one in draft.status.backup_searches or ())
+    creating = f"The operator is creating a service with {counted(draft.spec.nodes, 'node')}."
+    draft.add(Event(EventReason.CREATING, join_sentences(*found, creating)))
 
 
 def retry_first_node(draft: Draft) -> None:

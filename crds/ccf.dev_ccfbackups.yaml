@@ -617,9 +617,14 @@ spec:
             description: The observed state of the backup.
             type: object
             properties:
+              observedGeneration:
+                description: Value of `metadata.generation` that this status is based on. It is -1 before the first reconcile.
+                type: integer
+                format: int64
               conditions:
                 description: 'Conditions of the backup. Complete: the backup is stored in the destination. Verified: the backup
-                  was read and found intact.'
+                  was read and found intact. Reconciling (in progress) and Stalled (failed) are present only while they are
+                  True.'
                 type: array
                 items:
                   description: A Kubernetes condition (`metav1.Condition`).
@@ -806,5 +811,7 @@ spec:
                 - networkUid
                 - requestedAt
                 - volume
+            default:
+              observedGeneration: -1
     subresources:
       status: {}

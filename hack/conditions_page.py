@@ -33,12 +33,37 @@ each health value. To set up these tools, see [the page on GitOps](../operate/gi
 | serves | Current | Healthy | Ready |
 | works | InProgress | Progressing | Reconciling, Progressing |
 | members | InProgress | Suspended | Reconciling, GovernanceRequired |
+| members, in a routine vote | InProgress, or Current with expressions | Healthy | the same, and QuorumHealthy |
 | person | Failed | Degraded | Stalled |
 
 While the members need to act, the health is *members* for every reason, unless it is *person*. Until the operator has
 reconciled the latest generation of an object, `status.observedGeneration` differs from `metadata.generation`, and both
 tools report the object as in progress. While an object is being deleted, kstatus reports Terminating and Argo CD
 reports Progressing.
+
+A vote is routine if the phase is Running or Degraded and the service has a quorum, for example in a rollout. Healthy
+then means that the network serves clients, not that the change is complete. Plain kstatus, which Helm 4 uses for
+`--wait`, keeps waiting because `Reconciling` is True. For Flux, add the `healthCheckExprs` in
+`examples/flux/health-checks.yaml`.
+
+## Health of backups, schedules and decisions
+
+These kinds have the conditions `Reconciling` and `Stalled` only while they are True. An object that the operator has
+not seen yet is in progress, and so is a decision for a network that does not exist.
+
+| kind | state | kstatus (Flux) | Argo CD |
+|---|---|---|---|
+| CCFBackup | It is verified, adopted after a cluster restore, or complete with `verify: None`. | Current | Healthy |
+| | It waits, copies, retries, looks for its stored copy, or is not verified yet. | InProgress | Progressing |
+| | It failed permanently, is damaged, or was unreadable six times in a row. | Failed | Degraded |
+| | Its name is taken, or it was restored after its copy expired or was deleted (`Gone`). | Failed | Degraded |
+| CCFBackupSchedule | It is on time or suspended, or waits for a new or restored network to open. | Current | Healthy |
+| | Its network is missing, a backup cannot start, or it is `Overdue`. | InProgress | Progressing |
+| | The previous state has lasted 10 minutes, or it is `Failing` for another reason. | Failed | Degraded |
+| CCFRecoveryDecision | The operator applied it. | Current | Healthy |
+| | The operator refused it. | Failed | Degraded |
+
+After a failed backup, a schedule becomes healthy when a later backup succeeds.
 """
 
 _PHASES = {

@@ -1,4 +1,4 @@
-"""Runs the Argo CD health check in Argo CD's own interpreter, on networks in every phase."""
+"""Runs the Argo CD health checks in Argo CD's own interpreter, on every kind."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from typing import Any
 import pytest
 import yaml
 
+from ccf_operator.api.crd import INITIAL_STATUS, definitions
 from go_programs import build_program, evaluate
-from integration.conftest import REPOSITORY
+from hack.argocd_health import RULES
+from unit.domain.backups.health_cases import OTHER_KINDS, RELEASED_CASES
 from unit.domain.health_cases import CASES, Case, object_of
 
-RULE = REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua"
+RULE = RULES / "CCFNetwork/health.lua"
+FROM_KSTATUS = {"Current": "Healthy", "InProgress": "Progressing", "Failed": "Degraded"}
 
 
 @pytest.fixture(scope="session")
@@ -21,7 +24,7 @@ def argocd() -> Path:
 
 
 def health(argocd: Path, of: dict[str, Any]) -> dict[str, str]:
-    found: dict[str, str] = evaluate(argocd, of, str(RULE))
+    found: dict[str, str] = evaluate(argocd, of, str(RULES / of["kind"] / "health.lua"))
     assert found.keys() == {"status", "message"}
     return found
 
@@ -55,3 +58,24 @@ def test_bundled_argo_cd_test_data_passes_and_covers_every_health_status(argocd:
     found = [health(argocd, yaml.safe_load((RULE.parent / test["inputPath"]).read_text())) for test in tests]
     assert found == [test["healthStatus"] for test in tests]
     assert {one["status"] for one in found} == {case.argocd for case in CASES}
+
+
+@pytest.mark.parametrize("name", OTHER_KINDS)
+def test_backups_schedules_and_decisions_have_the_same_health_as_in_kstatus(argocd: Path, name: str) -> None:
+    of, expected = OTHER_KINDS[name]
+    assert health(argocd, of)["status"] == FROM_KSTATUS[expected]
+
+
+@pytest.mark.parametrize("name", RELEASED_CASES)
+def test_status_of_a_released_operator_has_the_same_health(argocd: Path, name: str) -> None:
+    of, expected = RELEASED_CASES[name]
+    conditions = [one for one in of["status"].get("conditions", []) if one["type"] not in ("Reconciling", "Stalled")]
+    status = of["status"] | {"observedGeneration": None, "conditions": conditions}
+    assert health(argocd, of | {"status": status})["status"] == FROM_KSTATUS[expected]
+
+
+def test_every_kind_is_progressing_before_its_first_reconcile(argocd: Path) -> None:
+    for crd in definitions():
+        for status in (None, INITIAL_STATUS):
+            of = {"kind": crd["spec"]["names"]["kind"], "metadata": {"generation": 1}, "status": status}
+            assert health(argocd, of)["status"] == "Progressing"

@@ -7,7 +7,7 @@ import json
 import yaml
 
 from ccf_operator.kube.gateway import Gateway
-from integration.conftest import REPOSITORY
+from hack.argocd_health import RULES
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from pages import Reading, blocks
@@ -25,8 +25,8 @@ async def test_documented_commands_configure_argo_cd_and_wait_for_the_network(
     )
     terminal.follow(page.section("Configure Argo CD"))
     data = json.loads(terminal.run("kubectl -n argocd get configmap argocd-cm -o json"))["data"]
-    rule = (REPOSITORY / "charts/ccf-operator/argocd/ccf.dev/CCFNetwork/health.lua").read_text()
-    assert data == {"url": "kept", "resource.customizations.health.ccf.dev_CCFNetwork": rule}
+    rules = {f"resource.customizations.health.ccf.dev_{one.name}": one / "health.lua" for one in RULES.iterdir()}
+    assert data == {"url": "kept"} | {key: rule.read_text() for key, rule in rules.items()}, "run: make docs"
 
     terminal.run(f"echo '{json.dumps(minimal())}' | kubectl apply -f -")
     created = await gateway.get_network(namespace, "bank")

@@ -1,17 +1,34 @@
-"""Runs the real kstatus library, as Flux does, on networks in every phase."""
+"""Runs the real kstatus library, as Flux does, on every kind."""
 
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
+from ccf_operator.controller.backup_schedules import BackupSchedules
 from ccf_operator.kube.gateway import Gateway
 from go_programs import build_program, evaluate
+from integration.conftest import Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
+from unit.domain.backups.given_schedule import COPY
+from unit.domain.backups.health_cases import OTHER_KINDS
 from unit.domain.health_cases import CASES, Case, object_of
+
+SPECS = {
+    "CCFBackup": COPY,
+    "CCFBackupSchedule": {**COPY, "schedule": "@daily", "retention": {"keepLast": 1}},
+    "CCFRecoveryDecision": {"network": "bank", "token": "1", "action": "Approve"},
+}
+
+
+def manifest(kind: str, **spec: object) -> str:
+    return json.dumps(
+        {"apiVersion": "ccf.dev/v1alpha1", "kind": kind, "metadata": {"name": "one"}, "spec": SPECS[kind] | spec}
+    )
 
 
 @pytest.fixture(scope="session")
@@ -38,3 +55,46 @@ async def test_network_that_was_never_reconciled_is_in_progress(
     created = await gateway.get_network(namespace, "bank")
     assert created is not None
     assert evaluate(kstatus, created) == "InProgress"
+
+
+@pytest.mark.parametrize("name", OTHER_KINDS)
+def test_backups_schedules_and_decisions_have_the_expected_kstatus(kstatus: Path, name: str) -> None:
+    of, expected = OTHER_KINDS[name]
+    assert evaluate(kstatus, of) == expected
+
+
+@pytest.mark.parametrize("kind", SPECS)
+def test_other_kinds_are_in_progress_before_the_first_reconcile(
+    kstatus: Path, control_plane: ControlPlane, namespace: str, kind: str
+) -> None:
+    done = control_plane.kubectl("create", "-n", namespace, "-o", "json", "-f", "-", stdin=manifest(kind))
+    assert done.returncode == 0, done.stderr
+    assert evaluate(kstatus, json.loads(done.stdout)) == "InProgress"
+
+
+async def test_helm_wait_fails_for_an_invalid_schedule_and_succeeds_when_it_is_suspended(
+    helm: Helm, control_plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
+) -> None:
+    (tmp_path / "templates").mkdir()
+    (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: backups, version: 1.0.0}")
+    install = (
+        "upgrade",
+        "--install",
+        "backups",
+        str(tmp_path),
+        "-n",
+        namespace,
+        f"--kubeconfig={control_plane.kubeconfig}",
+    )
+
+    async def deploy(**spec: object) -> None:
+        (tmp_path / "templates/schedule.yaml").write_text(manifest("CCFBackupSchedule", **spec))
+        helm(*install)
+        raw = await gateway.get_backup_schedule(namespace, "one")
+        assert raw is not None
+        await BackupSchedules(gateway, lambda: datetime.now(UTC)).reconcile(namespace, "one", raw["metadata"]["uid"])
+        helm(*install, "--wait=watcher", "--timeout=30s")
+
+    with pytest.raises(AssertionError, match="status: Failed"):
+        await deploy(schedule="0 0 31 2 *")
+    await deploy(suspend=True)

@@ -662,10 +662,15 @@ spec:
             description: The observed state of the schedule.
             type: object
             properties:
+              observedGeneration:
+                description: Value of `metadata.generation` that this status is based on. It is -1 before the first reconcile.
+                type: integer
+                format: int64
               conditions:
                 description: 'Conditions of the schedule. Scheduled: backups are created at the scheduled times. Failing:
                   the schedule is invalid, its network is missing, a backup has failed, is stuck or is damaged, or old backups
-                  cannot be deleted. Overdue: a backup that was due has not succeeded in time.'
+                  cannot be deleted. Overdue: a backup that was due has not succeeded in time. Reconciling (catching up) and
+                  Stalled (failed) are present only while they are True.'
                 type: array
                 items:
                   description: A Kubernetes condition (`metav1.Condition`).
@@ -774,5 +779,7 @@ spec:
                 - at
                 - message
                 - reason
+            default:
+              observedGeneration: -1
     subresources:
       status: {}

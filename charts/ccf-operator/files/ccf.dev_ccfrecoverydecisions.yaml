@@ -144,5 +144,11 @@ spec:
                 description: Time when the operator processed the decision.
                 type: string
                 format: date-time
+              observedGeneration:
+                description: It is -1 until the operator processes the decision, and absent afterwards.
+                type: integer
+                format: int64
+            default:
+              observedGeneration: -1
     subresources:
       status: {}

@@ -12,6 +12,7 @@ from pydantic import Field
 from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.base import ApiModel, Moment, RecordedTxID, StatusModel
 from ccf_operator.api.decision import NetworkName
+from ccf_operator.api.health import StatusWithHealth
 from ccf_operator.api.references import ObjectName
 from ccf_operator.api.status import Condition
 from ccf_operator.model.durations import Duration
@@ -172,13 +173,14 @@ class SnapshotSource(StatusModel):
     requested_at: Moment = Field(description="Time when the VolumeSnapshot was requested.")
 
 
-class CCFBackupStatus(StatusModel):
+class CCFBackupStatus(StatusWithHealth):
     """The observed state of the backup."""
 
     conditions: list[Condition] = Field(
         default_factory=list,
         description="Conditions of the backup. Complete: the backup is stored in the destination. Verified: the "
-        "backup was read and found intact.",
+        "backup was read and found intact. Reconciling (in progress) and Stalled (failed) are present only while "
+        "they are True.",
     )
     tx_id: RecordedTxID | None = Field(
         default=None, alias="txID", description="TxID of the last transaction in the backup."
@@ -239,7 +241,3 @@ class CCFBackupStatus(StatusModel):
     def is_adopted(self) -> bool:
         """Return whether the status describes a stored copy that this object did not create."""
         return self.adoption is not None and self.adoption.adopted_at is not None
-
-    def condition(self, kind: BackupCondition) -> Condition | None:
-        """Return the condition of this type, or None if it is not set."""
-        return next((one for one in self.conditions if one.type == kind), None)

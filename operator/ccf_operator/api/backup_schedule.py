@@ -14,6 +14,7 @@ from pydantic import Field, StringConstraints
 
 from ccf_operator.api.backup import CopyOptions, Retention
 from ccf_operator.api.base import Moment, RecordedTxID, StatusModel
+from ccf_operator.api.health import StatusWithHealth
 from ccf_operator.api.status import Condition
 
 _FIELD = "[0-9A-Za-z*?,/#-]+"
@@ -96,14 +97,15 @@ class ScheduleFailure(StatusModel):
     at: Moment = Field(description="Time of the failure.")
 
 
-class CCFBackupScheduleStatus(StatusModel):
+class CCFBackupScheduleStatus(StatusWithHealth):
     """The observed state of the schedule."""
 
     conditions: list[Condition] = Field(
         default_factory=list,
         description="Conditions of the schedule. Scheduled: backups are created at the scheduled times. Failing: the "
         "schedule is invalid, its network is missing, a backup has failed, is stuck or is damaged, or old backups "
-        "cannot be deleted. Overdue: a backup that was due has not succeeded in time.",
+        "cannot be deleted. Overdue: a backup that was due has not succeeded in time. Reconciling (catching up) and "
+        "Stalled (failed) are present only while they are True.",
     )
     last_scheduled_at: Moment | None = Field(default=None, description="Scheduled time of the most recent backup.")
     next_at: Moment | None = Field(default=None, description="Time when the next backup is due.")
@@ -119,7 +121,3 @@ class CCFBackupScheduleStatus(StatusModel):
         default=None,
         description="The failure that the Failing condition reports. It remains after the condition becomes False.",
     )
-
-    def condition(self, kind: ScheduleCondition) -> Condition | None:
-        """Return the condition of this type, or None if it is not set."""
-        return next((one for one in self.conditions if one.type == kind), None)

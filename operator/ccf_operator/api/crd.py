@@ -73,7 +73,7 @@ PRINTER_COLUMNS: tuple[Schema, ...] = (
 """The columns of `kubectl get ccf`. Columns with priority 1 appear only with `-o wide`."""
 
 INITIAL_STATUS: Schema = {"observedGeneration": -1}
-"""The default status before the first reconcile. Without a status, kstatus would report the network as ready."""
+"""The default status before the first reconcile. Without a status, kstatus would report the object as ready."""
 
 _UNSTORED_DEFAULTS = (("pods", "userAssignment"), ("recovery", "allowUnverifiedVolumes"))
 """The fields that the API server must not add to a spec, because the plugin of version 0.1.0 rejects unknown fields."""
@@ -297,7 +297,7 @@ def decision_definition() -> Schema:
             **_object(
                 labels.DECISION_KIND,
                 structural(CCFRecoveryDecisionSpec, ".spec", DECISION_RULES),
-                without_defaults(structural(CCFRecoveryDecisionStatus, ".status", DECISION_RULES)),
+                _with_initial_status(structural(CCFRecoveryDecisionStatus, ".status", DECISION_RULES)),
             ),
         },
     )
@@ -316,7 +316,7 @@ def backup_definition() -> Schema:
             **_object(
                 labels.BACKUP_KIND,
                 structural(CCFBackupSpec, ".spec", BACKUP_RULES),
-                without_defaults(structural(CCFBackupStatus, ".status", BACKUP_RULES)),
+                _with_initial_status(structural(CCFBackupStatus, ".status", BACKUP_RULES)),
             ),
         },
     )
@@ -335,7 +335,7 @@ def schedule_definition() -> Schema:
             **_object(
                 labels.SCHEDULE_KIND,
                 structural(CCFBackupScheduleSpec, ".spec", SCHEDULE_RULES),
-                without_defaults(structural(CCFBackupScheduleStatus, ".status", SCHEDULE_RULES)),
+                _with_initial_status(structural(CCFBackupScheduleStatus, ".status", SCHEDULE_RULES)),
             ),
         },
     )
@@ -344,6 +344,10 @@ def schedule_definition() -> Schema:
 def definitions() -> tuple[Schema, ...]:
     """Return all CRDs."""
     return definition(), decision_definition(), backup_definition(), schedule_definition()
+
+
+def _with_initial_status(status: Schema) -> Schema:
+    return {**without_defaults(status), "default": INITIAL_STATUS}
 
 
 def _object(kind: str, spec: Schema, status: Schema) -> Schema:

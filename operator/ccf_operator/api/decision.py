@@ -92,3 +92,6 @@ class CCFRecoveryDecisionStatus(StatusModel):
     )
     message: str = Field(default="", description="What the operator did, or why it refused the decision.")
     at: Moment | None = Field(default=None, description="Time when the operator processed the decision.")
+    observed_generation: int | None = Field(
+        default=None, description="It is -1 until the operator processes the decision, and absent afterwards."
+    )

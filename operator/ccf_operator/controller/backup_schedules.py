@@ -14,14 +14,16 @@ from functools import partial
 from pydantic import ValidationError
 
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleReason
+from ccf_operator.api.health import HealthCondition
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.controller.backups import backup_record
 from ccf_operator.controller.metrics import Metrics
-from ccf_operator.controller.network_object import is_deleting, to_wire
+from ccf_operator.controller.network_object import Unreadable, is_deleting, status_of, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.observer import Clock
+from ccf_operator.domain.backups.adoption import is_network_new
 from ccf_operator.domain.backups.records import BackupRecord
-from ccf_operator.domain.backups.schedule_health import Problem
+from ccf_operator.domain.backups.schedule_health import Problem, schedule_health
 from ccf_operator.domain.backups.schedule_metrics import measure_schedule, measure_unreadable_schedule
 from ccf_operator.domain.backups.schedules import ScheduleView, decide_schedule, record_failed_deletion, record_refusal
 from ccf_operator.domain.presentation.obstacles import explain_refusal
@@ -37,6 +39,8 @@ SHORTEST_WAIT = 1.0
 """The shortest interval between two reconciles of an unchanged schedule, in seconds."""
 LONGEST_WAIT = 60.0
 """The longest interval between two reconciles of a schedule, in seconds."""
+NETWORK_WAIT = 5.0
+"""Seconds between two checks for a missing network, which the same commit may be about to create."""
 WITHHELD_WAIT = 2.0
 """Seconds between two checks of the CRD while a problem with it prevents schedules from being reconciled."""
 
@@ -106,7 +110,8 @@ class BackupSchedules:
         if raw is None or raw["metadata"]["uid"] != uid or is_deleting(raw):
             self.metrics.schedule_gone(namespace, name, uid)  # A restarted watch may have missed the deletion.
             return None
-        view = await self._observe(raw)
+        network = await self.gateway.get_network(namespace, raw["spec"]["network"])
+        view = await self._observe(raw, network)
         plan = decide_schedule(view)
         if plan.make is not None:
             try:
@@ -119,21 +124,25 @@ class BackupSchedules:
                 plan = record_refusal(view, plan, why)
         if (problem := await self._delete_all(namespace, plan.delete)) is not None:
             plan = record_failed_deletion(view, plan, problem)
-        if plan.status != view.status:
+        health = schedule_health(
+            view.status, plan.status, plan.problems, view.now, awaits_opening=_awaits_opening(network)
+        )
+        status = plan.status.with_health(health, view.status, raw["metadata"].get("generation"))
+        if status != view.status:
             try:
-                await self.gateway.write_backup_schedule_status(raw, to_wire(plan.status))
+                await self.gateway.write_backup_schedule_status(raw, to_wire(status))
             except (Conflict, NotFound):  # The schedule changed or was deleted during the reconcile.
                 return SHORTEST_WAIT
         if problem is not None and problem.reason == ScheduleReason.RETENTION_REFUSED:
             await self.gateway.publish_event(raw, reason=problem.reason, note=problem.message, warning=True, key="")
         next_at = plan.status.next_at
         until = (next_at - self.clock()).total_seconds() if next_at is not None else LONGEST_WAIT
-        return min(LONGEST_WAIT, max(SHORTEST_WAIT, until))
+        expects_network = network is None and status.condition(HealthCondition.RECONCILING) is not None
+        return min(NETWORK_WAIT if expects_network else LONGEST_WAIT, max(SHORTEST_WAIT, until))
 
-    async def _observe(self, raw: Raw) -> ScheduleView:
+    async def _observe(self, raw: Raw, network: Raw | None) -> ScheduleView:
         namespace, name, _ = ObjectKey.of(raw)
         spec, status = _parse(raw)
-        network = await self.gateway.get_network(namespace, spec.network)
         return ScheduleView(
             name=name,
             created_at=self._created_at(raw),
@@ -178,6 +187,13 @@ class BackupSchedules:
         if found is not None and (snapshot := volume_snapshot_view(found)).backup_uid == backup.uid:
             await self.gateway.delete_volume_snapshot(namespace, snapshot.name, snapshot.uid)
         await self.gateway.delete_backup(namespace, backup.name, backup.uid)
+
+
+def _awaits_opening(network: Raw | None) -> bool:
+    try:
+        return network is not None and is_network_new(status_of(network))
+    except Unreadable:  # The schedule must still report that its backups are overdue.
+        return False
 
 
 def _parse(raw: Raw) -> tuple[CCFBackupScheduleSpec, CCFBackupScheduleStatus]:

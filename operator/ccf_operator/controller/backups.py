@@ -26,6 +26,7 @@ from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, Polling
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
 from ccf_operator.controller.pod_creation import create_helper_pod
+from ccf_operator.domain.backups.conditions import backup_health
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, is_busy, record_refusal
 from ccf_operator.domain.backups.origin import has_started, origin_of
 from ccf_operator.domain.backups.plan import (
@@ -88,7 +89,8 @@ class Backups:
             self.metrics.backup_gone(metadata["uid"])
         now = self.clock()
         due = due_at(backup.spec, backup.status, _verify_request(raw), now)
-        self._start_at(raw, now if _lacks_annotation(raw, backup.spec, backup.status) else due)
+        lacks_health = backup.status.observed_generation != metadata.get("generation")
+        self._start_at(raw, now if lacks_health or _lacks_annotation(raw, backup.spec, backup.status) else due)
 
     def backup_gone(self, raw: Raw) -> None:
         """Handle the deletion of a CCFBackup."""
@@ -160,7 +162,7 @@ class Backups:
         plan = decide_backup(view)
         if plan.status.verification.pod is not None:
             self._verifying[uid] = view.network_uid
-        raw = await self._write(raw, view.status, plan.status)
+        raw = await self._write(raw, plan.status)
         if _lacks_annotation(raw, view.spec, plan.status):
             raw = await self._annotate(raw)
         for unneeded in plan.delete:
@@ -168,7 +170,7 @@ class Backups:
         if plan.create is not None:
             manifest = await self._render(plan.create, BackupOrder(name, uid, view.spec, plan.status), network, view)
             if (why := await self._create(raw, manifest, view)) is not None:
-                await self._write(raw, plan.status, record_refusal(plan.status, why, view.now))
+                await self._write(raw, record_refusal(plan.status, why, view.now))
         if is_busy(view.spec, plan.status, view.verify_request):
             return False
         due = due_at(view.spec, plan.status, view.verify_request, view.now)
@@ -268,8 +270,11 @@ class Backups:
             case StartFinder(pod):
                 return finder_pod(spec, network, self.image, pod, backup)
 
-    async def _write(self, raw: Raw, before: CCFBackupStatus, after: CCFBackupStatus) -> Raw:
+    async def _write(self, raw: Raw, status: CCFBackupStatus) -> Raw:
         """Write the status and return the stored backup. Raises Conflict if the backup has changed since `raw`."""
+        backup = backup_record(raw)
+        before, health = backup.status, backup_health(status, backup.spec.verify, self.clock())
+        after = status.with_health(health, before, raw["metadata"].get("generation"))
         if after == before:
             return raw
         stored = await self.gateway.write_backup_status(raw, to_wire(after))

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 
 from ccf_operator.api.backup import SnapshotSource
-from ccf_operator.controller.backup_schedules import BackupSchedules
+from ccf_operator.controller.backup_schedules import NETWORK_WAIT, BackupSchedules
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.domain.backups.schedule_metrics import DEADLINE, FAILING, SCHEDULE_METRICS
@@ -124,3 +124,15 @@ async def test_a_snapshot_that_cannot_be_deleted_is_a_failure(server, schedules,
     await schedules.reconcile("default", "hourly", "uid")
     schedules.on_schedule(server.objects[SCHEDULE])
     assert series(schedules)[FAILING] == 0
+
+
+@pytest.mark.parametrize(
+    ("phase", "last"), [("AwaitingOpen", "Overdue"), ("Running", "Reconciling"), (0, "Reconciling")]
+)
+async def test_overdue_schedule_is_healthy_only_while_its_network_waits_to_open(server, schedules, phase, last):
+    schedules.clock = lambda: hour(14)
+    del server.objects[NETWORK]
+    assert await schedules.reconcile("default", "hourly", "uid") == NETWORK_WAIT
+    server.replace(NETWORK, {"metadata": {"name": "bank"}, "status": {"phase": phase}})
+    assert await schedules.reconcile("default", "hourly", "uid") > NETWORK_WAIT
+    assert server.objects[SCHEDULE]["status"]["conditions"][-1]["type"] == last

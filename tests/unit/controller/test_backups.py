@@ -133,3 +133,19 @@ async def test_backup_is_reconciled_again_when_its_verification_is_due(server: A
             await asyncio.sleep(0)
     assert server.objects[BACKUP]["status"]["verification"]["attempts"] == 1
     await backups.close()
+
+
+@pytest.mark.parametrize(("value", "reason", "added"), [("True", "Copied", []), ("False", "Failed", ["Stalled"])])
+async def test_finished_backup_of_a_released_operator_gets_its_health(
+    server: ApiServer, value: str, reason: str, added: list[str]
+) -> None:
+    raw = backup("made", {"conditions": [{"type": "Complete", "status": value, "reason": reason}]})
+    raw["metadata"]["generation"] = 1
+    server.replace(BACKUP, raw)
+    backups = Backups(Gateway(server), "operator:1", lambda: START)
+    backups.on_backup(server.objects[BACKUP])
+    await wait_until_idle(backups)
+    assert [one["type"] for one in server.objects[BACKUP]["status"]["conditions"]] == ["Complete", *added]
+    assert server.objects[BACKUP]["status"]["observedGeneration"] == 1
+    backups.on_backup(server.objects[BACKUP])
+    assert not backups._tasks

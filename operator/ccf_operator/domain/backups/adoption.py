@@ -11,6 +11,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from ccf_operator.api.backup import AdoptionStatus, BackupReason, CCFBackupStatus
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.backup_report import BackupReport, ExistingBackup
 from ccf_operator.domain.backups.conditions import (
     awaits_adoption,
@@ -51,7 +52,7 @@ def decide_adoption(view: BackupView) -> BackupPlan | None:
         return _search(view, status)
     if is_finished(status) or status.attempts or view.spec.destination.volume_snapshot is not None:
         return None
-    if not _is_network_new(view) or (obstacle := find_obstacle(view)) is None:
+    if not is_network_new(view.network) or (obstacle := find_obstacle(view)) is None:
         if status.adoption is None:
             return None
         status.adoption = None  # From now on, the copier checks whether the name is in use.
@@ -170,7 +171,7 @@ def adopt_earlier_snapshot(status: CCFBackupStatus, view: BackupView, snapshot: 
     if not is_backup_snapshot(view, snapshot):
         return False
     if not snapshot.ready:
-        if not _is_network_new(view) or (obstacle := find_obstacle(view)) is None:
+        if not is_network_new(view.network) or (obstacle := find_obstacle(view)) is None:
             return False
         set_incomplete(status, *obstacle, view.now)
         return True
@@ -189,16 +190,15 @@ def _reason_for_new(view: BackupView, is_same_network: bool) -> BackupReason | N
     may expect a new copy, so that backup must not become complete. A schedule in another cluster can produce the same
     names, so a scheduled backup adopts only a copy of this CCFNetwork object.
     """
-    if _is_network_new(view):
+    if is_network_new(view.network):
         return BackupReason.ADOPTED
     if view.spec.schedule is None:
         return BackupReason.NAME_TAKEN
     return BackupReason.ADOPTED if is_same_network else None
 
 
-def _is_network_new(view: BackupView) -> bool:
+def is_network_new(network: NetworkStatus | None) -> bool:
     """Return whether the CCFNetwork is missing, or has not been open since it was created."""
-    network = view.network
     if network is None:
         return True
     return network.phase not in SERVING and (network.service.opened_at is None or network.adopted is not None)

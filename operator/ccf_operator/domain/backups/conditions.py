@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from datetime import datetime
+from functools import partial
 
-from ccf_operator.api.backup import AttemptFailure, BackupCondition, BackupReason, CCFBackupStatus
+from ccf_operator.api.backup import AttemptFailure, BackupCondition, BackupReason, CCFBackupStatus, Verification
+from ccf_operator.api.health import HealthCondition
 from ccf_operator.api.status import Condition, transition_time
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF
@@ -87,6 +89,26 @@ def record_failure(status: CCFBackupStatus, why: str, now: datetime, failure: Fa
         set_incomplete(status, failure or BackupReason.TRYING_AGAIN, why, now)
     else:
         set_incomplete(status, BackupReason.FAILED, f"{failure}: {why}" if failure is not None else why, now)
+
+
+def backup_health(status: CCFBackupStatus, verify: Verification, now: datetime) -> Condition | None:
+    """Return the Reconciling or Stalled condition of a backup, or None if it is healthy.
+
+    The cause goes into the message. After a rollback, version 0.2.0 would fail on a reason that it publishes as an
+    event, because it does not know these condition types.
+    """
+    pending = partial(HealthCondition.RECONCILING.because, "BackupPending", since=now)
+    failed = partial(HealthCondition.STALLED.because, "BackupUnusable", since=now)
+    complete, verified = status.condition(BackupCondition.COMPLETE), status.condition(BackupCondition.VERIFIED)
+    for one in (complete, verified):
+        if one is not None and one.status == "False":
+            return (failed if is_finished(status) else pending)(f"{one.reason}: {one.message}")
+    if status.verification.failures >= FAILURES:
+        return failed(f"The backup could not be read: {status.verification.problem}")
+    # An adopted backup is verified only after its network exists, and a later sync wave may create that network.
+    if verified is not None and verified.status != "True" and verify is not Verification.NONE and not status.is_adopted:
+        return pending(verified.message)
+    return None
 
 
 def _set(status: CCFBackupStatus, kind: BackupCondition, value: str, reason: str, message: str, now: datetime) -> None:

@@ -8,7 +8,14 @@ from datetime import datetime, timedelta
 from itertools import takewhile
 
 from ccf_operator.api.backup import BackupCondition, BackupReason
-from ccf_operator.api.backup_schedule import ScheduleReason, SuccessfulBackup
+from ccf_operator.api.backup_schedule import (
+    CCFBackupScheduleStatus,
+    ScheduleCondition,
+    ScheduleReason,
+    SuccessfulBackup,
+)
+from ccf_operator.api.health import HealthCondition
+from ccf_operator.api.status import Condition
 from ccf_operator.domain.backups.conditions import FAILURES, is_finished
 from ccf_operator.domain.backups.records import BackupRecord, latest_first
 from ccf_operator.domain.backups.timetable import Timetable
@@ -57,6 +64,34 @@ def overdue_at(timetable: Timetable, success: SuccessfulBackup | None, created_a
         return None
     period = (timetable.next_due(due) or due) - due
     return due + min(max(period / 2, SHORTEST_GRACE), LONGEST_GRACE)
+
+
+def schedule_health(
+    before: CCFBackupScheduleStatus,
+    status: CCFBackupScheduleStatus,
+    problems: Sequence[Problem],
+    now: datetime,
+    *,
+    awaits_opening: bool,
+) -> Condition | None:
+    """Return the Reconciling or Stalled condition of a schedule, or None if it is healthy.
+
+    A missing network or a late backup is normal right after a commit, so it gets time to resolve. That time is limited,
+    because a sync wave of Argo CD waits for as long as an object is in progress.
+    """
+    scheduled, overdue = status.condition(ScheduleCondition.SCHEDULED), status.condition(ScheduleCondition.OVERDUE)
+    if scheduled is not None and scheduled.reason == ScheduleReason.SUSPENDED:
+        return None
+    if (failure := next((one for one in problems if one.reason not in _WAITING), None)) is not None:
+        return HealthCondition.STALLED.because(failure.reason, failure.message, now)
+    delay = next(iter(problems), overdue if overdue is not None and overdue.status == "True" else None)
+    if delay is None or awaits_opening:
+        return None
+    waiting = before.condition(HealthCondition.RECONCILING)
+    timed_out = waiting is not None and now - waiting.last_transition_time >= WAITING_TOLERATED
+    if timed_out or before.condition(HealthCondition.STALLED) is not None:
+        return HealthCondition.STALLED.because(delay.reason, delay.message, now)
+    return HealthCondition.RECONCILING.because(delay.reason, delay.message, now)
 
 
 def backup_problems(backups: Sequence[BackupRecord], now: datetime) -> list[Problem]:

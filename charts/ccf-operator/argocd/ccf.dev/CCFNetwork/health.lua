@@ -41,7 +41,9 @@ if is_true("Stalled") then
   return health_from("Degraded", "Stalled")
 end
 if is_true("GovernanceRequired") then
-  return health_from("Suspended", "GovernanceRequired")
+  -- A sync wave waits for a Suspended resource, so a routine vote would block later commits, including a revert.
+  local serves = (status.phase == "Running" or status.phase == "Degraded") and is_true("QuorumHealthy")
+  return health_from(serves and "Healthy" or "Suspended", "GovernanceRequired")
 end
 if is_true("Reconciling") or not is_true("Ready") then
   return health_from("Progressing", "Reconciling")

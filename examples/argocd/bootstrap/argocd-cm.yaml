@@ -1,0 +1,141 @@
+# Adds the health checks for all CCF kinds to Argo CD. This is a merge patch: do not use it with `kubectl apply`.
+# `make docs` generates it from charts/ccf-operator/argocd.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: argocd-cm
+data:
+  resource.customizations.health.ccf.dev_CCFBackup: |
+    -- Argo CD health check for CCFBackup (ccf.dev). To install it, see docs/operate/gitops.md.
+    -- For the meaning of each result, see docs/reference/conditions.md.
+    local status = obj.status or {}
+    local conditions = {}
+    for _, condition in ipairs(status.conditions or {}) do
+      conditions[condition.type] = condition
+    end
+
+    local function health_from(code, condition)
+      local message = condition.message or ""
+      return { status = code, message = condition.reason .. (message ~= "" and ": " or "") .. message }
+    end
+
+    if conditions.Complete == nil then
+      return { status = "Progressing", message = "The operator has not reconciled this backup yet." }
+    end
+
+    -- Operators up to version 0.2.0 write no observedGeneration, Reconciling or Stalled.
+    if status.observedGeneration == nil then
+      local final = { Failed = true, Gone = true, NameTaken = true, VolumesNotShared = true, OtherBranch = true }
+      if conditions.Complete.status ~= "True" then
+        return health_from(final[conditions.Complete.reason] and "Degraded" or "Progressing", conditions.Complete)
+      elseif conditions.Verified ~= nil and conditions.Verified.status == "False" then
+        return health_from("Degraded", conditions.Verified)
+      end
+    elseif status.observedGeneration ~= obj.metadata.generation then
+      return { status = "Progressing", message = "The operator has not reconciled the latest change yet." }
+    elseif conditions.Stalled ~= nil then
+      return health_from("Degraded", conditions.Stalled)
+    elseif conditions.Reconciling ~= nil then
+      return health_from("Progressing", conditions.Reconciling)
+    end
+    return health_from("Healthy", conditions.Complete)
+  resource.customizations.health.ccf.dev_CCFBackupSchedule: |
+    -- Argo CD health check for CCFBackupSchedule (ccf.dev). To install it, see docs/operate/gitops.md.
+    -- For the meaning of each result, see docs/reference/conditions.md.
+    local status = obj.status or {}
+    local conditions = {}
+    for _, condition in ipairs(status.conditions or {}) do
+      conditions[condition.type] = condition
+    end
+
+    local function health_from(code, condition)
+      local message = condition.message or ""
+      return { status = code, message = condition.reason .. (message ~= "" and ": " or "") .. message }
+    end
+
+    if conditions.Scheduled == nil then
+      return { status = "Progressing", message = "The operator has not reconciled this schedule yet." }
+    end
+
+    -- Operators up to version 0.2.0 write no observedGeneration, Reconciling or Stalled.
+    if status.observedGeneration == nil then
+      for _, kind in ipairs({ "Failing", "Overdue" }) do
+        if conditions[kind] ~= nil and conditions[kind].status == "True" and not obj.spec.suspend then
+          return health_from("Degraded", conditions[kind])
+        end
+      end
+      local scheduled = conditions.Scheduled
+      if scheduled.status == "False" and scheduled.reason ~= "Suspended" and scheduled.reason ~= "Waiting" then
+        return health_from("Degraded", scheduled)
+      end
+    elseif status.observedGeneration ~= obj.metadata.generation then
+      return { status = "Progressing", message = "The operator has not reconciled the latest change yet." }
+    elseif conditions.Stalled ~= nil then
+      return health_from("Degraded", conditions.Stalled)
+    elseif conditions.Reconciling ~= nil then
+      return health_from("Progressing", conditions.Reconciling)
+    end
+    return health_from("Healthy", conditions.Scheduled)
+  resource.customizations.health.ccf.dev_CCFNetwork: |
+    -- Argo CD health check for CCFNetwork (ccf.dev). To install it, see docs/operate/gitops.md.
+    -- For the meaning of each result, see docs/reference/conditions.md.
+    -- The script uses Lua 5.1 without the string and math libraries, which Argo CD disables by default.
+    local health = { status = "Progressing", message = "The operator has not reconciled this network yet." }
+
+    local status = obj.status
+    if status == nil or status.conditions == nil then
+      return health
+    end
+
+    local generation = obj.metadata.generation
+    if generation ~= nil and status.observedGeneration ~= generation then
+      health.message = "The operator has not reconciled the latest change yet."
+      return health
+    end
+
+    local conditions = {}
+    for _, condition in ipairs(status.conditions) do
+      conditions[condition.type] = condition
+    end
+
+    local function is_true(kind)
+      return conditions[kind] ~= nil and conditions[kind].status == "True"
+    end
+
+    local function health_from(code, kind)
+      health.status = code
+      local condition = conditions[kind]
+      if condition ~= nil and condition.message ~= nil and condition.message ~= "" then
+        health.message = condition.reason .. ": " .. condition.message
+      else
+        health.message = status.message or ""
+      end
+      return health
+    end
+
+    if obj.metadata.deletionTimestamp ~= nil then
+      return health_from("Progressing", "Ready")
+    end
+    if is_true("Stalled") then
+      return health_from("Degraded", "Stalled")
+    end
+    if is_true("GovernanceRequired") then
+      -- A sync wave waits for a Suspended resource, so a routine vote would block later commits, including a revert.
+      local serves = (status.phase == "Running" or status.phase == "Degraded") and is_true("QuorumHealthy")
+      return health_from(serves and "Healthy" or "Suspended", "GovernanceRequired")
+    end
+    if is_true("Reconciling") or not is_true("Ready") then
+      return health_from("Progressing", "Reconciling")
+    end
+    return health_from("Healthy", "Ready")
+  resource.customizations.health.ccf.dev_CCFRecoveryDecision: |
+    -- Argo CD health check for CCFRecoveryDecision (ccf.dev). To install it, see docs/operate/gitops.md.
+    -- For the meaning of each result, see docs/reference/conditions.md.
+    local status = obj.status or {}
+    if status.state == nil then
+      return { status = "Progressing", message = "The operator has not processed this decision yet." }
+    end
+    return {
+      status = status.state == "Applied" and "Healthy" or "Degraded",
+      message = status.state .. ": " .. (status.message or ""),
+    }

@@ -2,7 +2,7 @@
 # and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -137,6 +137,9 @@ e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.
 		$(SCENARIOS) --junitxml=$(RESULTS)/e2e-all$${version:+-$$version}.xml || failed=1; \
 		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \
 	done; exit $${failed:-0}
+
+e2e-gitops: $(STAMP) ## Build Flux and Argo CD, and run the example repositories under them (not in CI). TOOL=flux or TOOL=argocd selects one
+	$(PYTEST) --capture=no e2e/gitops/journey.py $(if $(TOOL),-k "$(TOOL)")
 
 bench: $(STAMP) ## Compare the recovery time of the operator, of member agents and of a script that makes no decisions. RUNS=n repeats each (default 5)
 	$(BIN)/python -m e2e.bench $(if $(RUNS),--runs $(RUNS))

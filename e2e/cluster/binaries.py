@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import json
 import os
 import shutil
 import subprocess
@@ -16,7 +17,7 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from e2e.cluster.commands import run
@@ -42,6 +43,11 @@ class Module:
     variables: dict[str, str]
     conda_packages: tuple[str, ...] = ()
     """The conda-forge packages, as name=version, that provide some of the programs."""
+    # The following fields repeat what go.mod pins, so the cache key omits them.
+    toolchain: str | None = field(default=None, repr=False)
+    """The Go release to download, if the module needs a newer one than the other modules."""
+    build_in: str | None = field(default=None, repr=False)
+    """A required module to build in, so that its own go.mod and go.sum apply, including `replace` directives."""
 
     @property
     def directory(self) -> Path:
@@ -50,6 +56,15 @@ class Module:
     @property
     def linker_flags(self) -> str:
         return " ".join(["-s", "-w", *(f"-X {name}={value}" for name, value in self.variables.items())])
+
+    @property
+    def environment(self) -> dict[str, str]:
+        return {**GO_ENVIRONMENT, **({"GOTOOLCHAIN": self.toolchain} if self.toolchain else {})}
+
+    def source_of(self, required: str) -> Path:
+        """Download a required module, verify it against go.sum, and return its directory."""
+        found = run(["go", "mod", "download", "-json", required], cwd=self.directory, env=self.environment)
+        return Path(json.loads(found)["Dir"])
 
 
 _MAJOR, _MINOR = KUBERNETES_VERSION.removeprefix("v").split(".")[:2]
@@ -142,14 +157,15 @@ def _install(module: Module, into: Path) -> set[str]:
 def _build(module: Module, into: Path) -> None:
     packages = list(module.programs.values())
     say(f"{module.name}: fetching modules")
-    total = len(run(["go", "list", "-deps", *packages], cwd=module.directory, env=GO_ENVIRONMENT).split())
+    directory = module.source_of(module.build_in) if module.build_in else module.directory
+    total = len(run(["go", "list", "-deps", *packages], cwd=directory, env=module.environment).split())
     say(f"{module.name}: compiling {', '.join(module.programs)} ({total} packages)")
     began = time.monotonic()
     command = [*GO_BUILD, "-v", "-ldflags", module.linker_flags, "-o", f"{into}/", *packages]
     with subprocess.Popen(
         command,
-        cwd=module.directory,
-        env={**os.environ, **GO_ENVIRONMENT},
+        cwd=directory,
+        env={**os.environ, **module.environment},
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,

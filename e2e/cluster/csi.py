@@ -5,7 +5,6 @@ It uses the standard provisioner, snapshotter and snapshot controller, which are
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 from e2e.cluster import machine, pki
@@ -63,8 +62,8 @@ def start(api: Api, programs: Path) -> None:
 
 
 def _create_objects(api: Api) -> None:
-    client = json.loads(run(["go", "mod", "download", "-json", f"{_SNAPSHOTTER}/client/v8"], cwd=_MODULE.directory))
-    definitions = f"--kustomize={client['Dir']}/config/crd"
+    client = _MODULE.source_of(f"{_SNAPSHOTTER}/client/v8")
+    definitions = f"--kustomize={client}/config/crd"
     kubectl = [str(ensure_binaries() / "kubectl"), f"--kubeconfig={pki.administrator_kubeconfig()}"]
     run([*kubectl, "apply", "--server-side", definitions])
     snapshots, metadata = "snapshot.storage.k8s.io/v1", {"name": CLASS}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Mapping
 from pathlib import Path
 
 from e2e.cluster.commands import run
@@ -27,9 +28,9 @@ _PACKAGE_OF = {
 }
 
 
-def ensure_packages() -> None:
-    """Install the missing packages, and leave installed ones unchanged."""
-    missing = sorted({package for program, package in _PACKAGE_OF.items() if shutil.which(program) is None})
+def ensure_packages(package_of: Mapping[str, str] = _PACKAGE_OF) -> None:
+    """Install the package of each missing program, and leave installed packages unchanged."""
+    missing = sorted({package for program, package in package_of.items() if shutil.which(program) is None})
     if not missing:
         return
     if shutil.which("apt-get") is None:

@@ -13,6 +13,7 @@ kind: CCFNetwork
 metadata:
   name: bank
 spec:
+  deletionProtection: true
   nodes: 5
   image: registry.example/ccf-app:7.0.24
   imagePullSecrets: [{name: registry-credentials}]

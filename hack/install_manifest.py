@@ -24,13 +24,14 @@ _IMAGE = re.compile(r"[a-z0-9][\w.:/-]*(:\w[\w.-]*|@sha256:[0-9a-f]{64})", re.AS
 _HEADER = """\
 # This file installs the CCF operator in the namespace ccf-operator, with the default values of its Helm chart:
 #   kubectl apply --server-side -f install.yaml
+# On Kubernetes 1.29, first remove the ValidatingAdmissionPolicies and their bindings.
 # To use another image, replace both occurrences in the Deployment: `image` and CCF_OPERATOR_IMAGE.
-# WARNING: `kubectl delete -f install.yaml` deletes the CRDs, and therefore every CCFNetwork.
+# WARNING: `kubectl delete -f install.yaml` deletes CRDs and the admission policies, and can stop every CCFNetwork.
 """
 
 
 def build(image: str) -> str:
-    """Return the namespace, the CRDs, the RBAC objects and the Deployment. Raises ValueError if `image` is invalid."""
+    """Return the namespace, the CRDs, and the chart's other objects. Raises ValueError if `image` is invalid."""
     if not _IMAGE.fullmatch(image):
         raise ValueError(f"{image!r} is not an image reference with a tag or a digest.")
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}

@@ -368,10 +368,18 @@ spec:
       resources:
       - ccfnetworks
       operations:
+      - CREATE
+      - UPDATE
       - DELETE
       scope: '*'
+  matchConditions:
+  - name: deletion-or-dry-run
+    expression: request.operation == 'DELETE' || request.dryRun
   validations:
-  - expression: '!has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection'
+  - expression: request.operation == 'DELETE' || !object.metadata.?annotations[?'ccf.dev/probe-deletion-protection'].hasValue()
+    reason: Forbidden
+    message: This dry run confirms that the cluster enforces spec.deletionProtection.
+  - expression: request.operation != 'DELETE' || !oldObject.spec.?deletionProtection.orValue(false)
     reason: Forbidden
     messageExpression: '''CCFNetwork '' + oldObject.metadata.name + '' is protected
       from deletion. If a forced sync caused this request, correct the manifest. To

@@ -165,6 +165,10 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
         "NODE_NAME": "spec.nodeName",
     }
     helm("uninstall", *release, "--no-hooks", "--wait=hookOnly")
+    kept = control_plane.kubectl(
+        "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "--all", "-oname"
+    )
+    assert [name.rpartition("-")[2] for name in kept.stdout.split()] == ["namespaces", "networks"] * 2
     assert control_plane.kubectl("get", "crd", "ccfnetworks.ccf.dev").returncode == 0
     assert control_plane.kubectl("get", "--namespace", namespace, "deployment/ccf-operator").returncode != 0
 

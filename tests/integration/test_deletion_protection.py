@@ -8,10 +8,18 @@ import uuid
 
 import pytest
 
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.preflight.deletion import check_protection
+from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.kube.gateway import Gateway
+from ccf_operator.model import deletion_policy
 from integration.conftest import CHART, OPERATOR_USER, REPOSITORY
 from integration.control_plane import controlled, running
 from integration.manifests import minimal
 from integration.objects import until
+from integration.test_operator_loop import planning, reconciler_of, with_finalizer
+from pages import Reading
 
 CRD = "ccfnetworks.ccf.dev"
 
@@ -107,3 +115,39 @@ async def test_crd_is_deleted_only_after_the_command_in_the_refusal(cluster, pro
     follow(cluster, refusal(cluster, *delete, CRD))
     succeeds(cluster, *delete, CRD)
     succeeds(cluster, "annotate", "crd", CRD, "ccf.dev/allow-deletion-")
+
+
+async def test_documented_commands_protect_a_network_and_delete_it(cluster, protected) -> None:
+    page, namespace = Reading("operate/deletion-protection.md", __file__), new_namespace(cluster)
+
+    def run(heading: str) -> None:
+        [block] = page.section(heading)
+        for line in block.text.strip().splitlines():
+            succeeds(cluster, *shlex.split(line)[1:], "-n", namespace)
+
+    run("Enable protection")
+    refusal(cluster, "delete", "ccf", "bank", "-n", namespace)
+    run("Delete a protected network")
+    page.finish()
+
+
+@pytest.mark.parametrize("enforced", [True, False])
+async def test_check_and_the_operator_report_missing_policies(cluster, control_plane, monkeypatch, enforced) -> None:
+    plane = cluster if enforced else control_plane
+    namespace = new_namespace(plane, deletionProtection=True)
+    await until_deletion(plane, "namespace", namespace, allowed=not enforced)
+    monkeypatch.setenv("PATH", str(plane.binaries))
+    reads = Cluster(Kubectl(str(plane.kubeconfig)))
+    stored = await reads.get("ccf", namespace, "bank")
+    new = {**minimal(deletionProtection=True), "metadata": {"name": "new", "namespace": namespace}}
+
+    findings = [*await check_protection(reads, stored, stored), *await check_protection(reads, new, None)]
+    assert [one.result for one in findings] == ["pass" if enforced else "warning"] * 3, findings
+    assert await reads.get("ccf", namespace, "bank") == stored
+
+    async with await Gateway.connect(str(plane.kubeconfig)) as gateway:
+        await reconciler_of(gateway, await with_finalizer(gateway, stored), planning(NetworkStatus())).reconcile()
+        assert not await gateway.is_namespace_terminating(namespace)
+    after = succeeds(plane, "get", "events,ccf", "-n", namespace, "-ojson")
+    assert ("DeletionProtectionNotEnforced" not in after) is enforced
+    assert deletion_policy.PROBE not in after

@@ -61,6 +61,24 @@ async def test_namespace_with_a_running_network_is_deleted_with_only_namespaced_
 
 
 @pytest.mark.extended
+async def test_protected_network_keeps_its_ledgers_if_no_policy_protects_its_namespace(world: World) -> None:
+    world.kubelet.reclaim_policy = "Delete"
+    await world.operator()
+    await world.open()
+    await world.api.patch(world.path, {"spec": {"deletionProtection": True}})
+    volumes = await bound(world)
+
+    await world.api.ask("DELETE", f"/api/v1/namespaces/{world.namespace}")
+    await world.watch.until("the end of the nodes", lambda s: s.gone or all(one.get("ended") for one in s.nodes()))
+    await world.watch.until("the advice", lambda s: "patch pv" in s.status.get("nextStep", ""))
+    assert await bound(world) == volumes
+
+    follow(world, world.watch.status["nextStep"])
+    await world.api.gone(f"/api/v1/namespaces/{world.namespace}", within=120)
+    assert await ledgers_are_there(world, volumes)
+
+
+@pytest.mark.extended
 async def test_deletion_of_the_operator_role_binding_is_not_blocked(world: World) -> None:
     operator = await world.operator()
     await operator.until_idle()  # a watch that began later would be forbidden

@@ -104,16 +104,16 @@ kustomize.toolkit.fluxcd.io/prune: disabled
 {{- if or (eq $mode "Always") (and (eq $mode "Auto") $served (not $isTenant)) }}yes{{ end }}
 {{- end }}
 
-{{- /* Takes an API group and a resource. The defaults are explicit, because server-side apply treats this as one value. */ -}}
-{{- define "ccf-operator.matchDeletion" -}}
+{{- /* Takes an API group, a resource and operations. The defaults are explicit, so that no tool reports them as drift. */ -}}
+{{- define "ccf-operator.matchRequests" -}}
 matchPolicy: Equivalent
 namespaceSelector: {}
 objectSelector: {}
 resourceRules:
   - apiGroups: [{{ first . | quote }}]
     apiVersions: ["*"]
-    resources: [{{ last . }}]
-    operations: [DELETE]
+    resources: [{{ index . 1 }}]
+    operations: [{{ last . }}]
     scope: "*"
 {{- end }}
 

@@ -12,9 +12,17 @@ metadata:
   annotations: {{- $keep | nindent 4 }}
 spec:
   failurePolicy: Fail
-  matchConstraints: {{- include "ccf-operator.matchDeletion" (list "ccf.dev" "ccfnetworks") | nindent 4 }}
+  matchConstraints: {{- include "ccf-operator.matchRequests" (list "ccf.dev" "ccfnetworks" "CREATE, UPDATE, DELETE") | nindent 4 }}
+  matchConditions:
+    - name: deletion-or-dry-run
+      expression: request.operation == 'DELETE' || request.dryRun
   validations:
-    - expression: "!has(oldObject.spec.deletionProtection) || !oldObject.spec.deletionProtection"
+    # The operator may not delete networks, so it uses this dry run to find out whether the policy is in effect.
+    - expression: >-
+        request.operation == 'DELETE' || !object.metadata.?annotations[?'ccf.dev/probe-deletion-protection'].hasValue()
+      reason: Forbidden
+      message: This dry run confirms that the cluster enforces spec.deletionProtection.
+    - expression: request.operation != 'DELETE' || !oldObject.spec.?deletionProtection.orValue(false)
       reason: Forbidden
       messageExpression: {{ include "ccf-operator.deletionRefusal" "oldObject" | quote }}
 ---
@@ -40,7 +48,7 @@ spec:
   # With Fail, no namespace in the cluster could be deleted while the CRD is missing.
   failurePolicy: Ignore
   paramKind: {apiVersion: ccf.dev/v1alpha1, kind: CCFNetwork}
-  matchConstraints: {{- include "ccf-operator.matchDeletion" (list "" "namespaces") | nindent 4 }}
+  matchConstraints: {{- include "ccf-operator.matchRequests" (list "" "namespaces" "DELETE") | nindent 4 }}
   validations:
     - expression: "!has(params.spec.deletionProtection) || !params.spec.deletionProtection"
       reason: Forbidden
@@ -67,7 +75,7 @@ metadata:
   labels: {{- $labels | nindent 4 }}
 spec:
   failurePolicy: Fail
-  matchConstraints: {{- include "ccf-operator.matchDeletion" (list "apiextensions.k8s.io" "customresourcedefinitions") | nindent 4 }}
+  matchConstraints: {{- include "ccf-operator.matchRequests" (list "apiextensions.k8s.io" "customresourcedefinitions" "DELETE") | nindent 4 }}
   # resourceNames would not match a request that deletes a collection.
   matchConditions:
     - name: ccfnetworks

@@ -143,6 +143,16 @@ class Gateway(ApiRequests):
             labels.API_VERSION, labels.KIND, namespace, name, uid, labels.NETWORK_FINALIZER
         )
 
+    async def try_annotate_network(self, namespace: str, name: str, annotation: str) -> None:
+        """Add an annotation to a CCFNetwork in a dry run. Raises KubeError if the API server would refuse it."""
+        await self._request(
+            "PATCH",
+            resource_path(labels.API_VERSION, labels.KIND, namespace, name),
+            body={"metadata": {"annotations": {annotation: ""}}},
+            query={"dryRun": "All"},
+            content_type="application/merge-patch+json",
+        )
+
     async def _add_finalizer(
         self, api_version: str, kind: str, namespace: str, name: str, uid: str, finalizer: str
     ) -> Outcome:

@@ -46,6 +46,7 @@ def test_directory_has_safe_settings_and_no_private_key():
     assert run([*INIT, "--member=a", "--member=b", "--member=c", "--operator-member"]) == Exit.DONE
     spec, references = written_network()
     assert references.problems == ()
+    assert spec.deletion_protection
     assert (spec.recovery_threshold, spec.durability, spec.pods.host_spread) == (2, "Synchronous", "Required")
     assert [(one.name, one.data) for one in references.members if not one.encryption_public_key] == [
         ("operator", {"is_operator": True})

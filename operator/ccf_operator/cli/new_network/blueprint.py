@@ -123,6 +123,7 @@ def network_manifest(blueprint: Blueprint) -> Object:
         spec["storage"] = {"size": "10Gi", "durability": Durability.PERIODIC.value}
         spec["pods"] = {"hostSpread": Spread.PREFERRED.value}
     else:
+        spec["deletionProtection"] = True
         spec["storage"] = {"size": "10Gi", "durability": Durability.SYNCHRONOUS.value}
         spec["pods"] = {"hostSpread": Spread.REQUIRED.value, "resources": {"requests": {"cpu": "1", "memory": "1Gi"}}}
     if blueprint.storage_class is not None:

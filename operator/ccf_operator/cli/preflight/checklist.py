@@ -24,6 +24,7 @@ from ccf_operator.cli.cluster.tolerant_reading import known_parts, read_spec, re
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, recovery, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
+from ccf_operator.cli.preflight.deletion import check_protection
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.manifest import Manifest
 from ccf_operator.cli.preflight.members import checked_data
@@ -174,6 +175,7 @@ class Checklist:
             storage.judge_durability(spec, status, admitted.get("pod.joiner")),
             *await self._members(network, spec, status),
             *await self._recovery(spec),
+            *await check_protection(self.cluster, raw, stored),
             *self._ledgers(network, status, backups),
         ]
 

@@ -92,6 +92,14 @@ class Cluster:
         """Return the object as the API server would store it after `kubectl apply`."""
         return await self._json(manifest["metadata"]["namespace"], "apply", *_DRY_RUN, manifest=manifest)
 
+    async def try_delete(self, kind: str, namespace: str, name: str) -> Refused | None:
+        """Return why the API server would refuse to delete an object, or None if it would delete it."""
+        try:
+            await self.kubectl.within(namespace).run("delete", "--dry-run=server", f"{kind}/{name}")
+        except KubectlFailed as error:
+            return Refused(str(error))
+        return None
+
     async def consortium(
         self, namespace: str, name: str, route: Route
     ) -> tuple[list[ConsortiumMember], Consortium, str]:

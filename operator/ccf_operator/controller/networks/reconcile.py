@@ -35,13 +35,16 @@ from ccf_operator.domain.steady_state import LastReconcile, SteadyNetwork, only_
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.gateway import Outcome as WriteOutcome
-from ccf_operator.model import labels
+from ccf_operator.model import deletion_policy, labels
 from ccf_operator.runtime import logs, tracing
 from ccf_operator.runtime.tracing import FinishedSpan
 
 _log = logs.get(__name__)
 
 Decide = Callable[[Observation], Plan]
+
+POLICY_PROBE_INTERVAL = 600.0
+"""The minimum seconds between two tests of whether the cluster enforces a network's deletion protection."""
 
 
 class Withheld(Exception):
@@ -83,6 +86,7 @@ class Reconciler:
     """The resourceVersion that the watch delivered last."""
     status_writer: StatusWriter = field(init=False)
     _last_plan: tuple[dict[str, Any], tuple[Effect, ...]] | None = None
+    _next_policy_probe: float = 0.0
 
     def __post_init__(self) -> None:
         self.status_writer = StatusWriter(self.gateway)
@@ -136,6 +140,8 @@ class Reconciler:
                 await self.warn(
                     raw, "EffectFailed", f"The action {type(failure.effect).__name__} failed: {failure.why}"
                 )
+        if observation.spec.deletion_protection and began >= self._next_policy_probe:
+            await self._probe_deletion_policy(raw)
 
         # 5. Tell the loop what comes next.
         is_repeated, self._last_plan = (after, plan.effects) == self._last_plan, (after, plan.effects)
@@ -191,6 +197,18 @@ class Reconciler:
         except KubeError:
             return False
         return True
+
+    async def _probe_deletion_policy(self, raw: Raw) -> None:
+        """Warn if the cluster would delete this network although it is protected."""
+        self._next_policy_probe = time.monotonic() + POLICY_PROBE_INTERVAL
+        try:
+            await self.gateway.try_annotate_network(self.namespace, self.name, deletion_policy.PROBE)
+        except KubeError as error:
+            if not deletion_policy.is_refusal(error.message):
+                _log.warning("could not test deletion protection", error=error.message)
+        else:
+            note = f"The cluster does not enforce spec.deletionProtection. {deletion_policy.INSTALL}"
+            await self.warn(raw, "DeletionProtectionNotEnforced", note)
 
     async def _add_finalizer(self) -> Outcome:
         added = await self.gateway.add_network_finalizer(self.namespace, self.name, self.uid)

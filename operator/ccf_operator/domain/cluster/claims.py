@@ -32,10 +32,11 @@ def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVo
 def retained_since(context: ReadOnlyContext, volume: VolumeRecord) -> datetime | None:
     """Return when the operator first saw that a volume's PVC is terminating and its PersistentVolume is retained.
 
-    Return None if the PVC is not terminating, or if the PersistentVolume would be deleted with it.
+    Return None if neither the PVC nor its namespace is terminating, or if the PersistentVolume would be deleted too.
     """
     claim = context.claim(volume.name)
-    stays = claim is not None and claim.deleting and outlives_its_claim(volume_on_record(context.observation, volume))
+    terminating = claim is not None and (claim.deleting or context.observation.namespace_terminating)
+    stays = terminating and outlives_its_claim(volume_on_record(context.observation, volume))
     return (volume.retained_since or context.now) if stays else None
 
 

@@ -2,7 +2,7 @@
 
 A terminating PVC is removed when no scheduled pod refers to it, running or not. Its PersistentVolume is then deleted
 too, unless the reclaim policy is Retain. The operator releases the last pod only if the ledger survives, or if the
-whole namespace is being deleted, which it treats as consent to delete everything in it.
+whole namespace is being deleted, which it treats as consent unless the network has deletion protection.
 """
 
 from __future__ import annotations
@@ -24,10 +24,11 @@ RETAIN = "Retain"
 
 def claim_held_by(observation: Observation, pod: PodView) -> ClaimView | None:
     """Return the PVC whose ledger would be deleted if this pod were released, or None."""
-    if observation.namespace_terminating:
+    if observation.namespace_terminating and not observation.spec.deletion_protection:
         return None
     claim = _claim_of(observation, pod)
-    if claim is None or not claim.deleting or claim.volume_name is None:
+    # Kubernetes may wait for the pods of a terminating namespace to disappear before it deletes the PVCs.
+    if claim is None or not (claim.deleting or observation.namespace_terminating) or claim.volume_name is None:
         return None
     return None if will_outlive_claim(observation, claim) else claim
 

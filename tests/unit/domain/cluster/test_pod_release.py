@@ -10,7 +10,19 @@ from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import PersistentVolumeView, PodView
 from ccf_operator.model import labels, names
-from unit.domain.given import at, claim, context, ended_container, observation, pod, record, status, terminated, volume
+from unit.domain.given import (
+    at,
+    claim,
+    context,
+    ended_container,
+    observation,
+    pod,
+    record,
+    spec,
+    status,
+    terminated,
+    volume,
+)
 
 RETAIN = PersistentVolumeView("pv-v-a", "uid-pv", "Retain")
 DELETE = replace(RETAIN, reclaim_policy="Delete")
@@ -63,6 +75,14 @@ def test_retain_policy_is_trusted_only_after_the_propagation_delay() -> None:
 )
 def test_pod_is_not_held_if_that_would_protect_no_ledger(observed: dict[str, Any]) -> None:
     assert not is_pod_held({"pv-v-a": DELETE}, **observed)
+
+
+@pytest.mark.parametrize("deleting", [True, False])
+def test_protected_network_holds_its_ledgers_in_a_terminating_namespace(deleting: bool) -> None:
+    claims = {"v-a": claim("v-a", deleting=deleting)}
+    observed = {"namespace_terminating": True, "spec": spec(deletionProtection=True), "claims": claims}
+    assert is_pod_held({"pv-v-a": DELETE}, **observed)
+    assert not is_pod_held({"pv-v-a": RETAIN}, **observed)
 
 
 def test_scanner_pod_also_holds_a_terminating_pvc() -> None:

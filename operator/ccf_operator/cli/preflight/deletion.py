@@ -1,0 +1,41 @@
+"""Checks deletion protection with dry runs, because only a refusal proves that the cluster enforces it."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.model import deletion_policy, labels
+
+NETWORK, NAMESPACE = "deletion.network", "deletion.namespace"
+
+
+async def check_protection(cluster: Cluster, wanted: Object, stored: Object | None) -> list[Finding]:
+    """Return the findings for a network. `stored` is the object in the cluster, if it exists."""
+    name, namespace = wanted["metadata"]["name"], wanted["metadata"]["namespace"]
+    if not wanted["spec"].get("deletionProtection"):
+        message = "A prune, a forced sync or kubectl delete can stop this service permanently."
+        return [Finding(NETWORK, Result.WARNING, message, "Set spec.deletionProtection to true.")]
+    if stored is None or not stored["spec"].get("deletionProtection"):
+        probe = deepcopy(wanted)
+        probe["metadata"] = {"name": name, "namespace": namespace, "annotations": {deletion_policy.PROBE: ""}}
+        return [_judge(NETWORK, "a protected network", await cluster.try_apply(probe))]
+    return [
+        _judge(NETWORK, "the network", await cluster.try_delete(f"{labels.PLURAL}.{labels.GROUP}", namespace, name)),
+        _judge(NAMESPACE, f"namespace {namespace}", await cluster.try_delete("namespace", namespace, namespace)),
+    ]
+
+
+def _judge(check: str, subject: str, response: Object | Refused | None) -> Finding:
+    if not isinstance(response, Refused):
+        message = f"The cluster does not enforce spec.deletionProtection. It would delete {subject}."
+        return Finding(check, Result.WARNING, message, deletion_policy.INSTALL)
+    # Kubernetes itself protects some namespaces, such as `default`.
+    if deletion_policy.is_refusal(response.message) or "this namespace may not be deleted" in response.message:
+        return Finding(check, Result.PASS, f"The cluster refuses to delete {subject}.")
+    if response.lacks_permission:
+        return response.finding(check)
+    message = f"The dry run failed for another reason: {response.message}"
+    return Finding(check, Result.SKIPPED, message, "Resolve the error, and run the check again.")

@@ -48,4 +48,9 @@ def argocd() -> Programs:
     """Build argocd, helm and kustomize, unless they are cached, and install Redis."""
     ensure_packages({"redis-server": "redis-server"})
     directory = ensure_binaries([_ARGOCD, *_RENDERERS])
-    return Programs(directory, sorted(_ARGOCD.source_of(_ARGOCD_SOURCE).glob("manifests/crds/*-crd.yaml")))
+    return Programs(directory, [argocd_manifests() / f"crds/{kind}-crd.yaml" for kind in ("application", "appproject")])
+
+
+def argocd_manifests() -> Path:
+    """Return the directory of Argo CD's installation manifests."""
+    return _ARGOCD.source_of(_ARGOCD_SOURCE) / "manifests"

@@ -148,6 +148,46 @@ spec:
                 description: It is -1 until the operator processes the decision, and absent afterwards.
                 type: integer
                 format: int64
+              conditions:
+                description: A refused decision has the condition Stalled.
+                type: array
+                items:
+                  description: A Kubernetes condition (`metav1.Condition`).
+                  type: object
+                  properties:
+                    type:
+                      description: Type of the condition.
+                      type: string
+                      maxLength: 316
+                    status:
+                      description: 'Status of the condition: True, False or Unknown.'
+                      type: string
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                    reason:
+                      description: Reason for the status, as one CamelCase word.
+                      type: string
+                      maxLength: 1024
+                    message:
+                      description: Human-readable explanation of the status.
+                      type: string
+                      maxLength: 32768
+                    lastTransitionTime:
+                      description: Time when the status of the condition last changed.
+                      type: string
+                      format: date-time
+                    observedGeneration:
+                      description: Value of `metadata.generation` that the condition is based on.
+                      type: integer
+                      format: int64
+                  required:
+                  - lastTransitionTime
+                  - reason
+                  - status
+                  - type
+                x-kubernetes-list-type: atomic
             default:
               observedGeneration: -1
     subresources:

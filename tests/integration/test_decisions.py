@@ -117,10 +117,11 @@ async def test_operator_refuses_an_outdated_decision_and_records_the_answer(
 
         async def answered() -> Raw | None:
             (found,) = await gateway.list_decisions(namespace, "bank")
-            return found.get("status")
+            return found["status"] if found["status"].get("conditions") else None
 
         answer = await until("an answer", answered)
-        assert answer["state"] == "Refused"
+        assert (answer["state"], answer["conditions"][0]["type"]) == ("Refused", "Stalled")
+        assert "observedGeneration" not in answer
         network = await gateway.get_network(namespace, "bank")
         assert network is not None
         assert [d["name"] for d in network["status"]["decisions"]] == ["one"]

@@ -14,7 +14,8 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
 from ccf_operator.api.cel_rules import BACKUP_RULES, DECISION_RULES, RULES, SCHEDULE_RULES, Rule, matching
 from ccf_operator.api.compatibility import schema_with_deprecated_fields
-from ccf_operator.api.decision import CCFRecoveryDecisionSpec, CCFRecoveryDecisionStatus
+from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.decision_status import CCFRecoveryDecisionStatus
 from ccf_operator.api.owned_keys import REFUSED, field_of, why_owned
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus

@@ -11,7 +11,7 @@ from typing import Annotated
 
 from pydantic import Field, StringConstraints
 
-from ccf_operator.api.base import ApiModel, Moment, StatusModel
+from ccf_operator.api.base import ApiModel
 from ccf_operator.api.references import OBJECT_NAME_PATTERN
 
 
@@ -80,18 +80,4 @@ class CCFRecoveryDecisionSpec(ApiModel):
     )
     reason: Reason | None = Field(
         default=None, description="Your reason for the decision. It is recorded in the network's history."
-    )
-
-
-class CCFRecoveryDecisionStatus(StatusModel):
-    """The outcome of the decision."""
-
-    state: DecisionState | None = Field(
-        default=None,
-        description="Whether the operator applied or refused the decision. Absent until the operator processes it.",
-    )
-    message: str = Field(default="", description="What the operator did, or why it refused the decision.")
-    at: Moment | None = Field(default=None, description="Time when the operator processed the decision.")
-    observed_generation: int | None = Field(
-        default=None, description="It is -1 until the operator processes the decision, and absent afterwards."
     )

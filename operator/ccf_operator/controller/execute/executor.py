@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, assert_never
 
-from ccf_operator.api.decision import CCFRecoveryDecisionStatus
+from ccf_operator.api.decision_status import CCFRecoveryDecisionStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
@@ -341,8 +341,8 @@ class Executor:
             case fx.AcknowledgeState() | fx.Propose() | fx.Withdraw():
                 return await self._sign(effect, network, observation, status)
             case fx.AnswerDecision(decision, uid, state, message, at):
-                answer = CCFRecoveryDecisionStatus(state=state, message=message, at=at)
-                body = answer.model_dump(mode="json", by_alias=True)
+                answer = CCFRecoveryDecisionStatus.of(state, message, at)
+                body = answer.model_dump(mode="json", by_alias=True, exclude_none=True)
                 return str(await gateway.answer_decision(namespace, decision, uid, body))
             case fx.RemoveFinalizer():
                 return str(await gateway.remove_network_finalizer(namespace, network.name, network.uid))

@@ -5,7 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 
 from ccf_operator.api.backup import AdoptionStatus, BackupReason
-from ccf_operator.api.decision import CCFRecoveryDecisionStatus, DecisionState
+from ccf_operator.api.decision import DecisionState
+from ccf_operator.api.decision_status import CCFRecoveryDecisionStatus
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.domain.backups.conditions import FAILURES, backup_health, set_incomplete
 from ccf_operator.domain.backups.schedule_health import schedule_health
@@ -46,7 +47,7 @@ def _schedule(*backups, minutes=(0,), opens_at=0, suspend=False, **fields):
 
 
 def _decision(state):
-    return _object("CCFRecoveryDecision", CCFRecoveryDecisionStatus(state=state))
+    return _object("CCFRecoveryDecision", CCFRecoveryDecisionStatus.of(state, "The outcome.", NOON))
 
 
 _FINAL = ("Failed", "Gone", "NameTaken", "VolumesNotShared", "OtherBranch")
@@ -70,6 +71,7 @@ RELEASED_CASES = {
     "schedule that stays overdue": (_schedule(minutes=(0, 5, 10, 11)), "Failed"),
     "schedule whose network stays missing": (_schedule(network_exists=False, minutes=(0, 10)), "Failed"),
     "applied decision": (_decision(DecisionState.APPLIED), "Current"),
+    "refused decision": (_decision(DecisionState.REFUSED), "Failed"),
 }
 """The cases whose health also follows from the status fields of version 0.2.0."""
 

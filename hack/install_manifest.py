@@ -47,6 +47,7 @@ def render(helm: Path) -> str:
     output = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
     objects = [one for one in yaml.safe_load_all(output) if one]
     for one in objects:
+        one["metadata"].get("annotations", {}).pop("helm.sh/resource-policy", None)
         for labelled in (one, one.get("spec", {}).get("template", one)):
             for label in _OMITTED_LABELS:
                 labelled["metadata"]["labels"].pop(label, None)

@@ -351,7 +351,6 @@ metadata:
     app.kubernetes.io/name: ccf-operator
     app.kubernetes.io/instance: ccf-operator
   annotations:
-    helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -396,7 +395,6 @@ metadata:
     app.kubernetes.io/name: ccf-operator
     app.kubernetes.io/instance: ccf-operator
   annotations:
-    helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -470,7 +468,6 @@ metadata:
     app.kubernetes.io/name: ccf-operator
     app.kubernetes.io/instance: ccf-operator
   annotations:
-    helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
@@ -486,7 +483,6 @@ metadata:
     app.kubernetes.io/name: ccf-operator
     app.kubernetes.io/instance: ccf-operator
   annotations:
-    helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:

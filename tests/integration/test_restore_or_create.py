@@ -14,12 +14,14 @@ async def back_up(world, name):
     assert not (await showing(world, f"ccfbackups/{name}", "Whole")).get("failures")
 
 
-async def lose_network(world):
+async def lose_network(world, keeps_volumes=False):
     await world.delete()
     await world.watch.until("the network is deleted", lambda s: s.gone)
-    await unlabel_volumes(world)
+    if not keeps_volumes:
+        await unlabel_volumes(world)
     await collect_garbage(world)
     world.watch.versions.clear()
+    world.watch.gone = False
 
 
 @pytest.mark.quick
@@ -36,8 +38,20 @@ async def test_one_manifest_creates_the_service_and_later_restores_it(world):
     assert len((await world.api.get(f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims"))["items"]) == 1
     await lose_network(world)
 
+    await flux_apply(world, network())
+    await world.watch.until("an empty service", lambda s: s.status.get("phase") == "AwaitingOpen")
+    schedule = {"schedule": "@yearly", "retention": {"keepLast": 1}, "destination": KEPT}
+    for name in ("another", "bank"):
+        (await flux_apply(world, resource("CCFBackupSchedule", name, network=name, **schedule))).check_returncode()
+    await world.watch.until("a warning", lambda s: "has backup before" in s.status["message"])
+    assert [one["schedule"] for one in world.watch.status["backupSearches"]] == ["bank"]
     await flux_apply(world, network(restore=restore))
-    found = await world.watch.until("the backup is restored", adoptable_volumes)
+    await world.watch.until("a late restore", lambda s: "spec.restore has no effect" in s.status["message"])
+    await lose_network(world, keeps_volumes=True)
+
+    await flux_apply(world, network(restore=restore))
+    await world.decide("Ignore", (await world.watch.until("the old volume is found", adoptable_volumes))["token"])
+    found = await world.watch.until("a restore", lambda s: "-restored" in s.status["message"] and adoptable_volumes(s))
     await world.decide("Adopt", found["token"])
     await world.watch.until("approval is required", lambda s: s.status.get("reason") == "ApprovalRequired")
     await world.decide("Approve", world.watch.status["attempt"]["token"])

@@ -1,11 +1,12 @@
-"""Describes restored backups in the same words wherever an administrator or a member approves a restore."""
+"""Describes backups in the same words wherever an administrator or a member approves a restore or an opening."""
 
 from __future__ import annotations
 
 from datetime import UTC
 
-from ccf_operator.api.restore_status import RestoredBackup
+from ccf_operator.api.restore_status import RestoredBackup, SearchResult
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.sentences import join_sentences
 
 
 def describe_backup(backup: RestoredBackup) -> str:
@@ -14,6 +15,22 @@ def describe_backup(backup: RestoredBackup) -> str:
     at = backup.created_at
     time = f"created at {at.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC" if at is not None else "creation time unknown"
     return f"{name} ({time}, {f'up to TxID {backup.tx_id}' if backup.tx_id is not None else 'TxID unknown'})"
+
+
+def opening_warnings(status: NetworkStatus) -> list[str]:
+    """Return a warning for each location that has, or may have, backups that a new service does not continue."""
+    warnings = []
+    for one in (status.backup_searches or ()) if status.service.opened_at is None else ():
+        where = f"the destination of CCFBackupSchedule {one.schedule}" if one.schedule else "spec.restore.source"
+        if one.result is SearchResult.FOUND:
+            problem = f"{where} has backups of another service"
+        elif one.is_finished:
+            continue
+        else:
+            verb = "has not finished searching for" if one.result is SearchResult.PENDING else "cannot rule out"
+            problem = f"the operator {verb} backups in {where}"
+        warnings.append(join_sentences(f"This service is new and empty, and {problem}", one.message))
+    return warnings
 
 
 def restored_backups(status: NetworkStatus) -> dict[str, RestoredBackup]:

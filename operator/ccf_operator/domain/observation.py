@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from functools import lru_cache
 
+from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.obstacle_status import ObstacleSource
@@ -539,6 +540,8 @@ class Observation:
     """The UIDs of this network's node ConfigMaps that have no controller reference, by name."""
     decisions: tuple[DecisionView, ...] = ()
     """The CCFRecoveryDecisions for this network, oldest first."""
+    schedules: Mapping[str, BackupLocation] = field(default_factory=dict)
+    """The searchable destinations of the network's CCFBackupSchedules, by name. Read only until the service opens."""
     share_reports: tuple[ShareReport, ...] = ()
     """The recovery share reports that the API server still has. They are read only while shares are needed."""
     published: frozenset[PublishEvent] = frozenset()

@@ -219,6 +219,10 @@ class Gateway(ApiRequests):
         patch = {"metadata": {"uid": uid, "annotations": dict(changes)}}
         return await self._merge_patch(labels.API_VERSION, labels.BACKUP_KIND, namespace, name, patch)
 
+    async def list_schedules(self, namespace: str) -> list[Raw]:
+        """Return the CCFBackupSchedules in a namespace."""
+        return await self._list(labels.API_VERSION, labels.SCHEDULE_KIND, namespace)
+
     async def list_backups(self, namespace: str) -> list[Raw]:
         """Return the CCFBackups in a namespace."""
         return await self._list(labels.API_VERSION, labels.BACKUP_KIND, namespace)

@@ -20,6 +20,7 @@ NEVER = 10**7
 ROLES = {
     Kind.SCANNER: Role.SCANNER,
     Kind.IMAGE_PROBE: Role.PROBE,
+    Kind.SEARCHER: Role.VERIFIER,
     Kind.RESTORER: Role.RESTORER,
     Kind.HISTORY_SENDER: Role.SENDER,
     Kind.BACKFILL: Role.BACKFILL,
@@ -40,6 +41,7 @@ def exited(code, finished=100):
 def helper(kind, container=WAITING, **fields):
     name = names.spare_scrubber("v", 2) if kind is Kind.SPARE_SCRUBBER else names.scrubber("bank-gen-1-0a1b2-3")
     name = names.write_checker("a") if kind is Kind.WRITE_CHECKER else name
+    name = names.searcher("bank", "0") if kind is Kind.SEARCHER else name
     containers = {"stage": WAITING, "ccf": WAITING, "ccf" if kind is Kind.IMAGE_PROBE else "scanner": container}
     return pod(name, **{"labels": {ROLE: ROLES[kind].value}, "phase": "Pending", **containers, **fields})
 

@@ -54,7 +54,7 @@ def checked_data(config_map: Object) -> Data | None:
 
 def judge_initial_shares(spec: CCFNetworkSpec) -> Finding:
     """Judge the consortium of a service that does not exist yet, assuming that all members become active."""
-    if spec.restore is not None:
+    if spec.restore is not None and not spec.restore.may_create:
         message = "The members of a restored service come from the backup."
         return Finding(SHARES, Result.SKIPPED, message, "Run the check again after the restore.")
     people = [
@@ -77,7 +77,7 @@ def judge_shares(people: Sequence[ConsortiumMember], threshold: int | None) -> F
 
 async def judge_initial_votes(spec: CCFNetworkSpec, config_maps: Mapping[str, Object | Refused | None]) -> Finding:
     """Evaluate the constitution of a service that does not exist yet, assuming that its voters become active."""
-    if spec.restore is not None:
+    if spec.restore is not None and not spec.restore.may_create:
         return replace(judge_initial_shares(spec), id=VOTES)
     files = resolve(spec, {name: checked_data(raw) for name, raw in config_maps.items() if isinstance(raw, dict)})
     if files.problems:

@@ -19,6 +19,7 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.tolerant_reading import UPGRADE, is_unknown
 from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.domain.backup_text import opening_warnings
 from ccf_operator.member.findings import CheckName
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.txid import TxID, recovered_tx_id
@@ -160,7 +161,8 @@ def check(
         checks += _check_recovery(network, expected, answers)
     checks.append(_check_trusted_nodes(network, answers))
     checks += _check_foreign_pods(network, expected, node, node_answers)
-    return checks
+    advice = "If you expect existing data, do not open the service, and notify the cluster administrator."
+    return checks + [Check(ServiceFinding.DOUBT, f"{one} {advice}") for one in opening_warnings(network.status)]
 
 
 def _check_node_identity(network: Network, node: str, answers: NodeAnswers) -> Check:

@@ -5,7 +5,7 @@ This module only reads the status. It changes nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -80,12 +80,12 @@ def plan(network: Network, flags: Sequence[str] = ()) -> RecoveryPlan:
             else "The operator found volumes from a previous network with this name. It does not start a new service, "
             "because you may still need their ledgers."
         )
-        restores = "restore" in network.spec and not is_restored
+        restore = None if is_restored else network.spec.get("restore")
         return RecoveryPlan(
             f"{situation}{next_step}",
             tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
             (),
-            _orphaned_volume_choices(status.orphaned_volumes, command, restores=restores) if decidable else (),
+            _orphaned_volume_choices(status.orphaned_volumes, command, restore) if decidable else (),
         )
     if status.start is not None:
         return _started(network, status.start, command("abort"))
@@ -174,9 +174,11 @@ def _without_approval(network: Network) -> str:
 
 
 def _orphaned_volume_choices(
-    found: OrphanedVolumes, command: Callable[..., str], *, restores: bool = False
+    found: OrphanedVolumes, command: Callable[..., str], restore: Mapping[str, object] | None = None
 ) -> tuple[tuple[str, str], ...]:
-    then = "restores the backup in spec.restore" if restores else "starts a new service"
+    then = "restores the backup in spec.restore" if restore is not None else "starts a new service"
+    if restore is not None and restore.get("ifEmpty") == "Create":
+        then += ", or starts a new service if there is none"
     chosen = [
         (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
         for volume in found.to_choose_from

@@ -9,11 +9,13 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.backup_location import BackupLocation
+from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.service_status import HighWaterMark
@@ -72,7 +74,7 @@ from ccf_operator.domain.spec_references import config_map_data, needed_config_m
 from ccf_operator.domain.staging_pods import is_pod_of
 from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.inputs.security_policy import host_data_of
-from ccf_operator.kube.errors import Forbidden, KubeError
+from ccf_operator.kube.errors import Forbidden, KubeError, NotFound, NotServed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.host_inventory import HostInventory
 from ccf_operator.kube.ownership import controller_of, owner_uid, spec_digest
@@ -216,9 +218,10 @@ class Observer:
             self._operator_member(network, spec, deleting=is_deleting(raw)),
         )
         asked_at = self._clock()
-        volumes, volume_snapshots, answers = await asyncio.gather(
+        volumes, volume_snapshots, schedules, answers = await asyncio.gather(
             self._persistent_volumes(raw_claims, status),
             self._volume_snapshots(network, status),
+            self._schedules(network, status),
             self._answers(network, pods, NetworkStatus() if is_deleting(raw) else status),
         )
         node_pods = (pod for pod in pods.values() if pod.owner_uid == network.uid and pod.generation is not None)
@@ -255,6 +258,7 @@ class Observer:
             stage_image=self._stage_image,
             name_taken=name_taken,
             decisions=decisions,
+            schedules=schedules,
             published=published,
             refusals=refusals,
             request_failures=request_failures or {},
@@ -366,6 +370,18 @@ class Observer:
     async def _decisions(self, network: NetworkRef) -> tuple[DecisionView, ...]:
         views = map(decision_view, await self._reads.list_decisions(network.namespace, network.name))
         return tuple(sorted(filter(None, views), key=lambda view: (view.created_at, view.name)))
+
+    async def _schedules(self, network: NetworkRef, status: NetworkStatus) -> dict[str, BackupLocation]:
+        found: dict[str, BackupLocation] = {}
+        if not status.nodes or status.service.opened_at is not None:
+            return found
+        with suppress(Forbidden, NotFound, NotServed):  # A network also works where schedules are not installed.
+            for raw in await self._gateway.list_schedules(network.namespace):
+                with suppress(ValueError):  # An invalid schedule must not stop the network.
+                    spec = CCFBackupScheduleSpec.model_validate(raw.get("spec"))
+                    if spec.network == network.name and spec.destination.volume_snapshot is None:
+                        found[raw["metadata"]["name"]] = spec.destination
+        return found
 
     async def _operator_member(
         self, network: NetworkRef, spec: CCFNetworkSpec, *, deleting: bool

@@ -60,10 +60,12 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     """Add the obstacles to a message, and the advice for the first one if there is no better advice."""
     context = state.facts.context
     problem = add_obstacles(message.problem, context.status.obstacles)
-    if state.reason is not Reason.DELETED:
-        message = _advise_on_answers(context, message) or message
-        message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
-    return replace(message, problem=problem)
+    if state.reason is Reason.DELETED:
+        return replace(message, problem=problem)
+    message = _advise_on_answers(context, message) or message
+    message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
+    # This comes last, because its steps would otherwise hide the advice for an obstacle.
+    return restore_summary.add_unrestored_backups(context, replace(message, problem=problem))
 
 
 def _describe_reason(state: PhaseState) -> Message:

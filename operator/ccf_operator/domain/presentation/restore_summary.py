@@ -1,4 +1,4 @@
-"""Builds the messages for an outdated status, and for volumes that the status does not list."""
+"""Builds the messages for an outdated status, volumes that the status does not list, and unrestored backups."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from dataclasses import replace
 from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
-from ccf_operator.api.restore_status import OrphanedVolumes
+from ccf_operator.api.restore_status import OrphanedVolumes, SearchResult
 from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes, step_after_ignoring
 from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
+from ccf_operator.domain.backup_text import opening_warnings
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
@@ -25,12 +26,36 @@ from ccf_operator.domain.presentation.message import (
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.restore.searches import is_restore_late, source_result
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.status_repair.rebuild_status import runs_without_status
 from ccf_operator.domain.status_repair.stale_status import describe_evidence
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
+
+_RECREATE = (
+    "delete the CCFNetwork, create it again with spec.restore, and ignore its old volumes. If spec.deletionProtection "
+    "is set, turn it off first."
+)
+
+
+def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Message:
+    """Add the warnings about backups that a new service does not continue, and about a late `spec.restore`."""
+    status = context.status
+    if not status.volumes or context.observation.status.outdated is not None or status.outdated is not None:
+        return message
+    if status.service.public_key is not None and (warnings := opening_warnings(status)):
+        check = "If you expect existing data, do not open this empty service. To restore a backup instead,"
+        message = message.with_details(*warnings).preceded_by(Step(f"{check} {_RECREATE}"))
+    is_harmless = source_result(status) in (SearchResult.PENDING, SearchResult.EMPTY, SearchResult.OWN)
+    is_in_approval = status.adopted is not None and status.adopted.backups  # The approval reports the change.
+    if not is_restore_late(context) or is_harmless or is_in_approval:
+        return message
+    found = (one.message for one in status.backup_searches or () if one.schedule is None)
+    problem = "spec.restore has no effect, because it was added or changed after the network started."
+    choice = "To keep this service, remove or correct spec.restore. To replace it and all its data with a backup,"
+    return message.with_details(problem, *found).followed_by(optional(Step(f"{choice} {_RECREATE}")))
 
 
 def status_outdated(context: ReadOnlyContext) -> Message:

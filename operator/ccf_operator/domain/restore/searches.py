@@ -55,25 +55,36 @@ def updated_searches(context: ReadOnlyContext) -> tuple[list[BackupSearch], list
     """Return the new `status.backupSearches`, and the effects that create and delete the pods."""
     known = {one.pod: one for one in context.status.backup_searches or () if not _has_expired(context, one)}
     searches, wanted = [], []
-    for schedule, location in _locations(context):
-        settings = location.model_dump_json(by_alias=True, exclude_defaults=True, exclude={"volume_snapshot"})
+    # A schedule's pod waits for the pods of the nodes, so that it cannot use up their quota.
+    has_nodes = sum(one.pod_uid is not None for one in context.status.live_nodes()) >= context.spec.nodes
+    for schedule, settings in _locations(context):
         pod = names.searcher(context.name, digest([context.uid, schedule, settings], length=8))
         search = known.get(pod) or BackupSearch(schedule=schedule, pod=pod, since=context.now)
         if not search.is_finished and (found := _read_pod(context, pod)) is not None:
             since = search.since if found[0] is search.result else context.now
             search = BackupSearch(schedule=schedule, pod=pod, result=found[0], message=found[1], since=since)
         if not search.is_finished and not context.observation.namespace_terminating:
-            wanted.append(WantedPod(pod, SearchBackups(pod, settings)))
+            wanted.append(WantedPod(pod, SearchBackups(pod, settings) if has_nodes or not schedule else None))
         searches.append(search)
     return searches, list(helper_pod_changes(context.observation, wanted, Kind.SEARCHER))
 
 
-def _locations(context: ReadOnlyContext) -> Iterator[tuple[str | None, BackupLocation]]:
-    """Yield the locations to search, each with the name of its schedule, or None for the source of the restore."""
+def _locations(context: ReadOnlyContext) -> Iterator[tuple[str | None, str]]:
+    """Yield the locations as JSON, each with the name of its schedule, or None for the source of the restore."""
     restore, has_started = context.spec.restore, has_started_network(context.status)
     is_undecided = is_restore_late(context) if has_started else not orphaned_claims(context)
-    if restore is not None and restore.may_create and is_undecided:
-        yield None, restore.source
+    source = _as_json(restore.source) if restore is not None and restore.may_create else None
+    if source is not None and is_undecided:
+        yield None, source
+    if has_started and context.status.service.opened_at is None:
+        for name, destination in sorted(context.observation.schedules.items()):
+            # The source needs no second search, unless an administrator may have ignored the restored volume.
+            if (settings := _as_json(destination)) != source or context.status.ignored:
+                yield name, settings
+
+
+def _as_json(location: BackupLocation) -> str:
+    return location.model_dump_json(by_alias=True, exclude_defaults=True)
 
 
 def _has_expired(context: ReadOnlyContext, search: BackupSearch) -> bool:

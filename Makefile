@@ -194,6 +194,7 @@ docs: crd ## Generate the reference pages, the recovery diagram and the dashboar
 	$(BIN)/python -m hack.kustomize_config operator/ccf_operator/cli/new_network/kustomizeconfig.yaml
 	$(BIN)/python -m hack.cli_reference docs/reference/cli.md
 	$(BIN)/python -m hack.conditions_page docs/reference/conditions.md
+	$(BIN)/python -m hack.argocd_health examples/argocd/bootstrap/argocd-cm.yaml
 	$(BIN)/python -m hack.chart_values_page docs/reference/chart-values.md
 	$(BIN)/python -m hack.limits_page docs/reference/limits.md
 	$(BIN)/python -m hack.metrics_page docs/reference/metrics.md

@@ -62,7 +62,9 @@ class Flux(Tool):
         ready, healthy = _condition(kustomization, "Ready"), _is_ready(kustomization)
         if app is App.OPERATOR:
             release = self._system.get("helmrelease", app)
-            healthy &= _is_ready(release) and revision[:12] in release["status"]["history"][0]["chartVersion"]
+            healthy &= _is_ready(release)
+            if release["spec"]["chart"]["spec"]["reconcileStrategy"] == "Revision":
+                healthy &= revision[:12] in release["status"]["history"][0]["chartVersion"]
             return Report(revision, healthy, healthy, _condition(release, "Ready")["message"])
         # Flux has no condition for "synced". It checks health only after it has applied and pruned everything.
         progress = _condition(kustomization, "Reconciling").get("message", "")
@@ -100,6 +102,14 @@ class Flux(Tool):
         yield
         with self.repository.editing("cluster/bank.yaml") as kustomization:
             del kustomization["spec"]["force"]
+
+    @contextmanager
+    def rendering_every_commit(self) -> Iterator[None]:
+        with self.repository.editing("operator/release.yaml") as release:
+            release["spec"]["chart"]["spec"]["reconcileStrategy"] = "Revision"
+        yield
+        with self.repository.editing("operator/release.yaml") as release:
+            del release["spec"]["chart"]["spec"]["reconcileStrategy"]
 
     @property
     def _system(self) -> Kubectl:

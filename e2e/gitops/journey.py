@@ -167,8 +167,9 @@ def commit_unrelated_change(user: User) -> None:
     kubectl = user.environment.operator.kubectl
     before = kubectl.get("deployment", "ccf-operator")["spec"], kubectl.names("pods")
     (user.tool.repository.path / "NOTES.md").write_text("This file is not deployed.\n")
-    user.commit("Add notes", App.OPERATOR)
-    user.wait_until_healthy(App.OPERATOR)
+    with user.tool.rendering_every_commit():
+        user.commit("Add notes", App.OPERATOR)
+        user.wait_until_healthy(App.OPERATOR)
     assert (kubectl.get("deployment", "ccf-operator")["spec"], kubectl.names("pods")) == before
 
 

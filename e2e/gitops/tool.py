@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
@@ -77,3 +77,7 @@ class Tool(ABC):
 
         This may edit the work tree. The journey commits both in the block and after it.
         """
+
+    def rendering_every_commit(self) -> AbstractContextManager[None]:
+        """During the block, render the chart even for a commit that does not change it. This may edit the work tree."""
+        return nullcontext()

@@ -10,8 +10,7 @@ spec:
   chart:
     spec:
       sourceRef: {kind: GitRepository, name: fleet}
-      chart: ./charts/ccf-operator
-      reconcileStrategy: Revision # Also apply changes to the chart that keep its version.
+      chart: ./charts/ccf-operator # To upgrade the operator, replace this copy with a newer version.
   interval: 10m
   driftDetection: {mode: enabled}
   # After a failure, retry instead of uninstalling the operator or rolling back its CRDs.

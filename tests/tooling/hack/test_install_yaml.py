@@ -19,7 +19,8 @@ def test_the_release_contains_install_yaml_with_the_chosen_image(tmp_path, monke
     assert b"helm.sh" not in content
     objects = list(yaml.load_all(content, yaml.CSafeLoader))
     assert [one["kind"] for one in objects[:5]] == ["Namespace", *["CustomResourceDefinition"] * 4]
-    [container] = objects[-1]["spec"]["template"]["spec"]["containers"]
+    [deployment] = (one for one in objects if one["kind"] == "Deployment")
+    [container] = deployment["spec"]["template"]["spec"]["containers"]
     assert container["image"] == image
     assert {"name": "CCF_OPERATOR_IMAGE", "value": image} in container["env"]
 

@@ -19,6 +19,7 @@ PURPOSES = {
     "pod.spare-scrubber": "verifying an unused volume",
     "pod.copier": "creating a backup",
     "pod.finder": "looking up a backup",
+    "pod.searcher": "searching for existing backups",
     "pod.verifier": "verifying a backup",
     "pod.restorer": "restoring a backup",
 }

@@ -12,7 +12,7 @@ from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec, Restore
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.cli.cluster.kubectl import Object
-from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.domain.effects import ProbeImage, SearchBackups
 from ccf_operator.domain.observation import PolicyInputs, SpecReferences
 from ccf_operator.domain.spec_digests import with_policy
 from ccf_operator.model import labels, names
@@ -155,6 +155,8 @@ def _backup_samples(
     if destination.volume_snapshot is None:
         yield Sample("pod.copier", backup_pods.copier_pod(spec, network, image, node, backup))
         yield Sample("pod.finder", backup_pods.finder_pod(spec, network, image, names.finder(_UID, 0), backup))
+        search = SearchBackups(_NAME, destination.model_dump_json(by_alias=True, exclude_none=True))
+        yield Sample("pod.searcher", backup_pods.searcher_pod(spec, network, image, search, None))
     else:
         source = {"volumeSnapshot": {"name": _NAME}}
     yield Sample("pod.verifier", backup_pods.verifier_pod(spec, network, image, names.verifier(_UID, 0), backup, None))

@@ -388,6 +388,8 @@ class DecisionView:
     manager: str | None = None
     state: str | None = None
     message: str = ""
+    legacy_refusal_at: datetime | None = None
+    """When an earlier release refused the decision without setting the Stalled condition."""
 
 
 @dataclass(frozen=True)

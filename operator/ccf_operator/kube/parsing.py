@@ -13,7 +13,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.api.decision import CCFRecoveryDecisionSpec, DecisionState
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
 from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
@@ -325,6 +325,7 @@ def decision_view(raw: Mapping[str, Any]) -> DecisionView | None:
     except ValidationError:
         return None
     fields, status = metadata.get("managedFields") or [], raw.get("status") or {}
+    is_legacy_refusal = status.get("state") == DecisionState.REFUSED and not status.get("conditions")
     return DecisionView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -332,6 +333,7 @@ def decision_view(raw: Mapping[str, Any]) -> DecisionView | None:
         spec=spec,
         manager=next((field.get("manager") for field in fields if not field.get("subresource")), None),
         state=status.get("state") or None,
+        legacy_refusal_at=moment(status.get("at")) if is_legacy_refusal else None,
         message=str(status.get("message") or ""),
     )
 

@@ -40,6 +40,9 @@ def apply_decisions(draft: Draft) -> None:
     """
     known = {record.uid: record for record in draft.status.decisions}
     for decision in draft.observation.decisions:
+        if (refused_at := decision.legacy_refusal_at) is not None:  # The same answer adds the Stalled condition.
+            draft.add(AnswerDecision(decision.name, decision.uid, DecisionState.REFUSED, decision.message, refused_at))
+            continue
         record = known.get(decision.uid)
         if record is None:
             if decision.state is not None:

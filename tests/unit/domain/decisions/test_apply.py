@@ -7,6 +7,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.tokens import attempt_token
+from ccf_operator.kube.parsing import decision_view
 from ccf_operator.model.digests import digest
 from unit.domain.world import UID, World
 
@@ -400,3 +401,20 @@ def test_possible_loss_names_the_ledgers_that_show_the_service_was_opened(wordin
     assert any(kept in loss for loss in losses)
     assert not any(other in loss for loss in losses)
     assert losses == wording
+
+
+@pytest.mark.parametrize(
+    ("state", "conditions", "rewritten"),
+    [("Refused", [], True), ("Refused", [{"type": "Stalled"}], False), ("Applied", [], False)],
+)
+def test_only_a_refusal_without_the_stalled_condition_is_answered_again(state, conditions, rewritten) -> None:
+    world = World()
+    raw = {
+        "metadata": {"name": "old", "uid": "old"},
+        "spec": {"network": "bank", "token": "1", "action": "Start"},
+        "status": {"state": state, "message": "Why.", "at": "2026-01-01T00:00:00.000Z", "conditions": conditions},
+    }
+    world.history.decisions.append(decision_view(raw))
+    world.step()
+    assert world.answered == ({"old": [("Refused", "Why.")]} if rewritten else {})
+    assert not world.status.decisions

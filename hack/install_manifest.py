@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+from itertools import filterfalse
 from pathlib import Path
 
 import yaml
@@ -24,26 +25,37 @@ _IMAGE = re.compile(r"[a-z0-9][\w.:/-]*(:\w[\w.-]*|@sha256:[0-9a-f]{64})", re.AS
 _HEADER = """\
 # This file installs the CCF operator in the namespace ccf-operator, with the default values of its Helm chart:
 #   kubectl apply --server-side -f install.yaml
-# On Kubernetes 1.29, first remove the ValidatingAdmissionPolicies and their bindings.
+# To enforce spec.deletionProtection, also apply deletion-protection.yaml.
 # To use another image, replace both occurrences in the Deployment: `image` and CCF_OPERATOR_IMAGE.
-# WARNING: `kubectl delete -f install.yaml` deletes CRDs and the admission policies, and can stop every CCFNetwork.
+# WARNING: `kubectl delete -f install.yaml` deletes the CRDs, and therefore every CCFNetwork.
 """
 
 
 def build(image: str) -> str:
-    """Return the namespace, the CRDs, and the chart's other objects. Raises ValueError if `image` is invalid."""
+    """Return the namespace, the CRDs, the RBAC objects and the Deployment. Raises ValueError if `image` is invalid."""
     if not _IMAGE.fullmatch(image):
         raise ValueError(f"{image!r} is not an image reference with a tag or a digest.")
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}
     crds = [yaml.safe_load(file.read_text()) for file in sorted((ROOT / "crds").glob("*.yaml"))]
-    operator = yaml.safe_load_all(RENDERED.read_text().replace(_PLACEHOLDER, image))
+    operator = filterfalse(_is_policy, yaml.safe_load_all(RENDERED.read_text().replace(_PLACEHOLDER, image)))
     return _HEADER + yaml.safe_dump_all([namespace, *crds, *operator], sort_keys=False, explicit_start=True)
+
+
+def deletion_policies() -> str:
+    """Return the admission policies. They have their own file, because Kubernetes 1.29 would reject them."""
+    policies = filter(_is_policy, yaml.safe_load_all(RENDERED.read_text()))
+    return yaml.safe_dump_all(policies, sort_keys=False, explicit_start=True)
+
+
+def _is_policy(manifest: dict[str, str]) -> bool:
+    return manifest["kind"].startswith("ValidatingAdmissionPolicy")
 
 
 def render(helm: Path) -> str:
     """Return the content of hack/install/operator.yaml: the chart's default objects, without CRDs and hooks."""
     command = [str(helm), "template", "ccf-operator", str(ROOT / "charts/ccf-operator"), f"--namespace={NAMESPACE}"]
     command += ["--no-hooks", f"--set=crd.install=false,image.repository={REPOSITORY},image.tag=VERSION"]
+    command += ["--set=deletionProtection.crd=true"]
     output = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
     objects = [one for one in yaml.safe_load_all(output) if one]
     for one in objects:

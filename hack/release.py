@@ -147,6 +147,7 @@ def main(directory: Path) -> None:
         "ccf.yaml": krew_manifest(packed, hashlib.sha256(program).hexdigest()).encode(),
         **{f"{source.name}-{version()}.tgz": chart(source) for source in CHARTS},
         "install.yaml": install.encode(),
+        "deletion-protection.yaml": install_manifest.deletion_policies().encode(),
         "ccf-operator.cdx.json": bill_of_materials(ROOT / "requirements.lock"),
         "kubectl-ccf.cdx.json": bill_of_materials(ROOT / "hack/requirements/plugin.lock"),
     }

@@ -116,6 +116,9 @@ deletionProtection:
   # set and crd.install is false, because the installer of such a release may lack the permission. The policies for
   # networks and namespaces remain until you delete them.
   policies: Auto
+  # If true, you can delete the CCFNetwork CRD only after you annotate it with ccf.dev/allow-deletion=true. Deleting
+  # that CRD also deletes protected networks.
+  crd: false
 
 uninstallGuard:
   # Make `helm uninstall` fail while CCFNetworks exist. To skip the check, run `helm uninstall --no-hooks`. That can

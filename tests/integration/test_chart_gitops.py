@@ -20,7 +20,8 @@ def parse(text: str) -> list[dict]:
 
 
 def test_crds_and_the_policies_for_networks_are_never_pruned(helm) -> None:
-    for text in (helm("template", str(CHART)), install_manifest.build("example.test/operator:1")):
+    without_helm = install_manifest.build("example.test/operator:1") + install_manifest.deletion_policies()
+    for text in (helm("template", str(CHART), "--set=deletionProtection.crd=true"), without_helm):
         kept = [
             one["metadata"]["annotations"]
             for one in parse(text)
@@ -77,3 +78,9 @@ def test_commit_in_the_chart_version_changes_no_pod(helm, tmp_path, chart, value
 def test_policies_are_rendered_only_where_they_can_be_installed(helm, flag: str, installed: bool) -> None:
     objects = parse(helm("template", str(CHART), "--set=crd.install=false", flag))
     assert any(one["kind"] == POLICY for one in objects) is installed
+
+
+def test_default_installations_work_as_released(helm) -> None:
+    """Deleting the CRD needs no confirmation, and install.yaml has no kind that Kubernetes 1.29 lacks."""
+    assert "ccf.dev/allow-deletion" not in helm("template", str(CHART))
+    assert POLICY not in {one["kind"] for one in parse(install_manifest.build("example.test/operator:1"))}

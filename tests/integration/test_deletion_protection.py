@@ -18,7 +18,7 @@ from integration.conftest import CHART, OPERATOR_USER, REPOSITORY
 from integration.control_plane import controlled, running
 from integration.manifests import minimal
 from integration.objects import until
-from integration.test_operator_loop import planning, reconciler_of, with_finalizer
+from integration.reconcilers import planning, reconciler_of, with_finalizer
 from pages import Reading
 
 CRD = "ccfnetworks.ccf.dev"
@@ -30,7 +30,13 @@ def cluster(binaries, helm, tmp_path_factory):
     with running(binaries, tmp_path_factory.mktemp("protected"), OPERATOR_USER) as plane:
         plane.install_crds(REPOSITORY / "crds")
         for release in ("first", "second"):
-            helm("install", release, str(CHART), "--set=crd.install=false", f"--kubeconfig={plane.kubeconfig}")
+            helm(
+                "install",
+                release,
+                str(CHART),
+                "--set=crd.install=false,deletionProtection.crd=true",
+                f"--kubeconfig={plane.kubeconfig}",
+            )
         yield plane
 
 

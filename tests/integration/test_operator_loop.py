@@ -14,63 +14,34 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.networks.dropped_status_fields import StatusNotPersisted
 from ccf_operator.controller.networks.loop import FAILURES_BEFORE_EVENT, NetworkLoop
 from ccf_operator.controller.networks.loop_state import Outcome
-from ccf_operator.controller.networks.reconcile import Reconciler, Withheld
+from ccf_operator.controller.networks.reconcile import Withheld
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.decide import Plan
-from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, Effect, RemoveFinalizer
+from ccf_operator.domain.effects import ApplyIdentity, CreateClaim, CreateNode, RemoveFinalizer
 from ccf_operator.domain.observation import Observation
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, names
-from ccf_operator.render.node_spec import Platform
 from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
 from integration.objects import until
+from integration.reconcilers import planning, reconciler_of, with_finalizer
 
 Raw = dict[str, Any]
 Create = Callable[[Raw], Raw]
-Decide = Callable[[Observation], Plan]
 
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 VOLUME = "bank-ledger-x-0"
 
 
-def reconciler_of(gateway: Gateway, network: Raw, decide: Decide) -> Reconciler:
-    metadata = network["metadata"]
-    member = OperatorMember(gateway.get_secret)
-    return Reconciler(
-        gateway=gateway,
-        observer=Observer(gateway, member=member),
-        executor=Executor(gateway, Platform(stage_image="operator"), member),
-        decide=decide,
-        namespace=metadata["namespace"],
-        name=metadata["name"],
-        uid=metadata["uid"],
-    )
-
-
-def planning(status: NetworkStatus, *effects: Effect) -> Decide:
-    return lambda observation: Plan(status, effects, 5.0)
-
-
 async def claims(gateway: Gateway, namespace: str) -> list[str]:
     return [claim["metadata"]["name"] for claim in await gateway.list_claims(namespace, "bank")]
-
-
-async def with_finalizer(gateway: Gateway, network: Raw) -> Raw:
-    """Add the operator's finalizer, and return the updated network."""
-    metadata = network["metadata"]
-    await gateway.add_network_finalizer(metadata["namespace"], metadata["name"], metadata["uid"])
-    found = await gateway.get_network(metadata["namespace"], metadata["name"])
-    assert found is not None
-    return found
 
 
 @pytest.mark.quick

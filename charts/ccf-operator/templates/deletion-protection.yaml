@@ -65,6 +65,7 @@ spec:
   policyName: {{ $name }}-protect-namespaces
   paramRef: {selector: {}, parameterNotFoundAction: Allow}
   validationActions: [Deny]
+{{- if dig "crd" false (default dict .Values.deletionProtection) }}
 ---
 # Kubernetes deletes the objects of a deleted CRD without admission. A policy cannot look for protected networks in all
 # namespaces, so this one always requires a confirmation. It is uninstalled with the operator.
@@ -95,4 +96,5 @@ metadata:
 spec:
   policyName: {{ $name }}-protect-crd
   validationActions: [Deny]
+{{- end }}
 {{- end }}

@@ -13,6 +13,7 @@ import pytest
 from ccf_operator.backup.object_store import Corrupted
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import NotRestored, restore
+from ccf_operator.backup.searching import search
 from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import verify_stored
@@ -56,6 +57,16 @@ def test_a_backup_is_verified_and_restored(store, volume, empty_volume):
     assert (report.tx_id, report.verified, report.problem) == (TxID(2, 167), True, None)
     assert copy(volume, store, order("second")).sent_bytes == 0
     assert restore(empty_volume, wanted(), store, silent).annotation.high_water_mark == TxID(2, 167)
+
+
+def test_search_reports_empty_only_for_a_readable_location_without_backups(back_end, location, store, volume):
+    assert search(location, back_end.mounted, ())[0] == "Empty"
+    for unreadable in ((back_end.missing, back_end.mounted), (location, back_end.wrong_credentials)):
+        if None not in unreadable:
+            with pytest.raises(StoreFailed):
+                search(*unreadable, ())
+    copy(volume, store, order("first", verify=False))
+    assert search(location, back_end.mounted, ())[0] == "Found"
 
 
 def test_a_manifest_is_never_overwritten(store, volume):

@@ -2,6 +2,8 @@
 
 import json
 import shutil
+import socket
+from datetime import timedelta
 
 import pytest
 
@@ -46,6 +48,14 @@ def test_pvc_is_empty_only_if_it_is_mounted(search, tmp_path):
     assert not (tmp_path / "prod").exists()
     (tmp_path / BANK.prefix / "files").mkdir(parents=True)
     assert search() == "Empty"
+
+
+def test_unreachable_endpoint_is_not_empty(search, tmp_path, monkeypatch):
+    monkeypatch.setattr("ccf_operator.backup.searching.REQUEST_TIMEOUT", timedelta(milliseconds=100))
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        location = Location(BANK.prefix, "backups", f"http://127.0.0.1:{closed.getsockname()[1]}")
+        assert search(location, mounted_keys(tmp_path)) == "Failed"
 
 
 def test_backups_are_attributed_to_their_network(search, manifest):

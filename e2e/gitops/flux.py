@@ -63,7 +63,7 @@ class Flux(Tool):
         if app is App.OPERATOR:
             release = self._system.get("helmrelease", app)
             healthy &= _is_ready(release)
-            if release["spec"]["chart"]["spec"]["reconcileStrategy"] == "Revision":
+            if release["spec"]["chart"]["spec"].get("reconcileStrategy") == "Revision":
                 healthy &= revision[:12] in release["status"]["history"][0]["chartVersion"]
             return Report(revision, healthy, healthy, _condition(release, "Ready")["message"])
         # Flux has no condition for "synced". It checks health only after it has applied and pruned everything.

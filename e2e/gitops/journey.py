@@ -175,12 +175,12 @@ def commit_unrelated_change(user: User) -> None:
 
 def stop_installing_crds(user: User) -> None:
     kubectl, before = user.environment.operator.kubectl, user.serving_uids()
-    # The annotation shows that the tool has applied these values. Argo CD reports the CRDs that it keeps as OutOfSync.
+    # The annotation shows that the tool has applied these values.
     user.tool.set_chart_values({"crd": {"install": False}, "serviceAccount": {"annotations": {"crds": "external"}}})
     user.commit("Stop installing the CRDs", App.OPERATOR)
     applied = "--for=jsonpath={.metadata.annotations.crds}=external"
     kubectl.run("wait", "serviceaccount/ccf-operator", applied, "--timeout=120s", timeout=150)
-    user.wait_for_report("is healthy", lambda report: report.healthy, App.OPERATOR)
+    user.wait_until_healthy(App.OPERATOR)
     kubectl.run("get", "ccfnetworks,ccfbackups,ccfbackupschedules,ccfrecoverydecisions")  # Fails without a CRD.
     assert user.serving_uids() == before
 

@@ -84,7 +84,5 @@ def _remove_operator(environment: Environment) -> None:
     kubectl = environment.setting.kubectl.within(OPERATOR_NAMESPACE)
     command = [environment.helm, "template", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE]
     objects = subprocess.check_output(command, env=kubectl.environment(), text=True)
-    with suppress(KubectlFailed):  # The tool may have failed to install the CRD.
-        kubectl.run("annotate", "crd/ccfnetworks.ccf.dev", "ccf.dev/allow-deletion=true")
     kubectl.run("delete", "--ignore-not-found", "--filename=-", stdin=objects, timeout=120)
     kubectl.delete("namespace", [OPERATOR_NAMESPACE])

@@ -54,6 +54,8 @@ def build(control_plane, directory):
 def check_network(control_plane, directory):
     bank = build(control_plane, directory)
     network, schedule = bank["CCFNetwork", "bank"]["spec"], bank["CCFBackupSchedule", "bank-nightly"]["spec"]
+    annotations = bank["ConfigMap", "bank-constitution"]["metadata"]["annotations"]
+    assert annotations["kustomize.toolkit.fluxcd.io/substitute"] == "disabled"
     assert network["deletionProtection"]
     assert network["restore"]["source"] == schedule["destination"]
     for one in bank.values():

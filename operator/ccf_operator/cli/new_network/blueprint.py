@@ -148,7 +148,11 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
             {
                 "name": f"{blueprint.name}-{folder}",
                 "files": [f"{folder}/{name}" for name in files],
-                "options": {"disableNameSuffixHash": True},  # The references in the spec are immutable.
+                "options": {
+                    "disableNameSuffixHash": True,  # The references in the spec are immutable.
+                    # Flux's postBuild would take JavaScript's ${...} for its own variables.
+                    "annotations": {"kustomize.toolkit.fluxcd.io/substitute": "disabled"},
+                },
             }
             for folder, files in blueprint.folders.items()
         ],

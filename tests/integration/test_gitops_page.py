@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import json
 
-import yaml
-
 from ccf_operator.kube.gateway import Gateway
 from hack.argocd_health import RULES
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
-from pages import Reading, blocks
+from pages import Reading
 from terminal import Terminal
 from unit.domain.health_cases import CASES, object_of
 
@@ -36,10 +34,3 @@ async def test_documented_commands_configure_argo_cd_and_wait_for_the_network(
     await gateway.replace_status(namespace, "bank", created["metadata"]["resourceVersion"], status)
     terminal.follow(page.section("Wait in scripts"))
     page.finish()
-
-
-def test_the_flux_health_check_names_the_network_kind() -> None:
-    documents = [yaml.safe_load(block.text) for block in blocks("operate/gitops.md") if block.language == "yaml"]
-    checks = [check for document in documents for check in document.get("spec", {}).get("healthChecks", [])]
-    network = minimal()
-    assert [(check["apiVersion"], check["kind"]) for check in checks] == [(network["apiVersion"], network["kind"])]

@@ -1,2 +1,3 @@
+deletionProtection: {crd: true}
 image:
   repository: registry.example/ccf-operator

@@ -20,5 +20,6 @@ spec:
   upgrade:
     strategy: {name: RetryOnFailure}
   values:
+    deletionProtection: {crd: true}
     image:
       repository: registry.example/ccf-operator

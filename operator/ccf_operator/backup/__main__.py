@@ -108,10 +108,13 @@ def _find(options: argparse.Namespace) -> tuple[bool, str]:
 
 
 def _search(options: argparse.Namespace) -> tuple[bool, str]:
+    where = "the location"
     try:
-        result, message = search(parse_location(options.order), options.store, options.own)
+        location = parse_location(options.order)
+        where = f"the prefix {location.prefix} in {f'bucket {location.bucket}' if location.bucket else 'the PVC'}"
+        result, message = search(location, options.store, options.own)
     except _FAILURES as error:
-        result, message = SearchResult.FAILED, _error_text(error)
+        result, message = SearchResult.FAILED, f"Cannot search {where}. {_error_text(error)}"
     say("searched", result=result, detail=message)
     return result is SearchResult.FAILED, backup_search.dump_report(result, message)
 

@@ -56,6 +56,7 @@ def test_unreachable_endpoint_is_not_empty(search, tmp_path, monkeypatch):
         closed.bind(("127.0.0.1", 0))
         location = Location(BANK.prefix, "backups", f"http://127.0.0.1:{closed.getsockname()[1]}")
         assert search(location, mounted_keys(tmp_path)) == "Failed"
+    assert "prod/bank in bucket backups" in (tmp_path / "report").read_text()
 
 
 def test_backups_are_attributed_to_their_network(search, manifest):

@@ -8,12 +8,14 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.rollout_status import Revision, RolloutStatus
+from ccf_operator.cli.app import run
 from ccf_operator.cli.cluster.gitops import Tool, managing_tool, overridden_fields
 from ccf_operator.cli.cluster.rollout import abort_patch
 from ccf_operator.cli.commands.rollout import commit_advice
 from ccf_operator.cli.views.advice import advise
 from ccf_operator.model.command_lines import NetworkCommands
-from unit.cli.phases import awaiting_approval, observe
+from unit.cli.kubectl_stub import stub
+from unit.cli.phases import awaiting_approval, network_object, observe
 from unit.domain.given import at
 
 FIELDS = {"f:spec": {"f:image": {}, "f:nodes": {}, "f:env": {'k:{"name":"A"}': {}}}}
@@ -67,3 +69,11 @@ def test_pause_needs_no_commit_unless_the_manifest_sets_the_field(wording):
 def test_status_asks_to_commit_a_suggested_patch(metadata):
     step = f"Run:\n{NetworkCommands('bank', 'default').patch('{}')}"
     assert ("commit" in str(advise(network(metadata, next_step=step))[-1])) is bool(metadata)
+
+
+def test_rollout_status_shows_a_pause_that_git_does_not(tmp_path, monkeypatch, capsys):
+    kubectl, raw = stub(tmp_path), network_object(awaiting_approval())
+    kubectl.put("ccfnetworks", raw | {"spec": {"rollout": {"paused": True}}})
+    monkeypatch.setenv("KUBECTL", kubectl.program)
+    assert run(["rollout", "status", "bank"]) == 0
+    assert "kubectl ccf rollout resume bank" in capsys.readouterr().out

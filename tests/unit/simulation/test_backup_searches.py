@@ -82,6 +82,7 @@ def test_search_decides_after_an_operator_crash_at_any_effect(result):
 def test_failed_search_creates_nothing_and_is_retried(result):
     history = Searching(result, restore=CREATE).run().run(after=3600)
     assert (history.status.reason, history.status.required_action.kind) == ("Restoring", "FixInputs")
+    assert {one.type: one.status for one in history.status.conditions}["Stalled"] == "True"
     assert (history.restores, history.status.volumes) == (False, [])
     history.result = EMPTY
     assert history.run(after=3600).status.phase == "AwaitingOpen"

@@ -1,4 +1,4 @@
-"""Remembers where a person's key files are, in one file for each network. It stores paths, never keys."""
+"""Remembers where a member's and a user's key files are, in one file for each network. It stores no keys."""
 
 from __future__ import annotations
 

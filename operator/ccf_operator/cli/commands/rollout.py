@@ -44,11 +44,15 @@ Node = Annotated[
 @on_cluster
 async def status(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT) -> None:
     """Show the progress of the rollout and what it is waiting for."""
-    found = (await load(kubectl, name)).status.rollout
+    network = await load(kubectl, name)
+    found = network.status.rollout
     if output is not Format.TEXT:
         write(json.loads(found.model_dump_json(by_alias=True, exclude_none=True)) if found is not None else {}, output)
         return
-    for line in patches.describe(found):
+    lines = patches.describe(found)
+    if patches.is_paused(network) and patches.in_progress(network) is None:
+        lines.append(f"Future rollouts are paused. To allow them, run: {plugin_command('rollout', 'resume', name)}")
+    for line in lines:
         console().print(with_flags_in_text(line), soft_wrap=True)
 
 

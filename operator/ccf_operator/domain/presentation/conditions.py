@@ -15,6 +15,7 @@ from ccf_operator.api.deletion_status import DeletionReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
+from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.api.service_status import QuorumStatus, ServiceStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase, transition_time
 from ccf_operator.ccf.versions.advisories import (
@@ -70,6 +71,7 @@ from ccf_operator.domain.presentation.write_check_summary import (
 )
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
+from ccf_operator.domain.restore.searches import source_result
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
@@ -328,8 +330,8 @@ def _progress(context: ReadOnlyContext) -> dict[ConditionType, ConditionState]:
 
 def _health(status: NetworkStatus, *, missing: bool) -> Health:
     health = health_of(status.phase, status.reason)
-    if health is Health.PERSON:
-        return health
+    if health is Health.PERSON or (status.reason == Reason.RESTORING and source_result(status) is SearchResult.FAILED):
+        return Health.PERSON
     if _members_are_asked(status):
         return Health.MEMBERS
     return Health.WORKS if missing else health

@@ -15,7 +15,7 @@ from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
 
 TIMEOUT = 0.5
-"""Seconds after which a probe gives up, because the Service can still lead to a node that does not respond."""
+"""Seconds after which a probe times out, because the Service can still lead to a node that does not respond."""
 
 
 def lag_after(network: Network, fault: Callable[[str], None]) -> str:

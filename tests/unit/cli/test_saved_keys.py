@@ -78,7 +78,7 @@ def test_saving_another_member_replaces_its_keys_and_keeps_the_user(capsys, tmp_
 
 
 def test_invalid_files_change_nothing():
-    for options in ("--key a_privk.pem", "--enc-key b_privk.pem", "--key -", "--user nobody", "--user-key b_privk.pem"):
+    for options in ("--key a_privk.pem", "--enc-key b_privk.pem", "--key -", "--user absent", "--user-key b_privk.pem"):
         assert ccf(f"keys save bank --cert b_cert.pem {options}") in (Exit.USAGE, Exit.NOT_FOUND)
     assert ccf("keys save bank") == Exit.USAGE
     assert received("bank") == ALICE

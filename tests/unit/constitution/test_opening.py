@@ -36,7 +36,7 @@ CASES = {
     "majority of two": (MAJORITY, consortium(2), Outcome.POSSIBLE, True, ""),
     "majority of three": (MAJORITY, consortium(3), Outcome.FRAGILE, True, "resolve()"),
     "second member inactive": (MAJORITY, consortium(1, 1), Outcome.BLOCKED, False, "acknowledge"),
-    "nobody active": (MAJORITY, consortium(0, 2), Outcome.BLOCKED, False, "acknowledge"),
+    "no active member": (MAJORITY, consortium(0, 2), Outcome.BLOCKED, False, "acknowledge"),
     "unanimity": (constitution("yes === voters"), consortium(2, 1), Outcome.BLOCKED, False, "resolve()"),
     "excluded": (EXCLUDING, consortium(0, 2, FLAG), Outcome.POSSIBLE, True, ""),
     "other spelling": (EXCLUDING, consortium(2, 0, {"is_operator": True}), Outcome.BLOCKED, False, "isOperator"),

@@ -84,6 +84,6 @@ def can_continue(status: NetworkStatus, voted_in: int | None) -> bool:
     if status.attempt is None:
         return is_serving(status)
     if voted_in not in (None, status.attempt.number):
-        why = f"Recovery attempt {voted_in} has ended, and attempt {status.attempt.number} has replaced it."
+        why = f"You voted in recovery attempt {voted_in}, but attempt {status.attempt.number} has replaced it."
         raise Failure(Exit.NOT_NOW, why, "Run the command again to review the new service.")
     return status.reason == Reason.RECOVERY_SHARES or (voted_in is None and status.reason == Reason.ACCEPT_SERVICE)

@@ -95,7 +95,7 @@ async def send_to_network(
 async def send_to_url(url: str, context: ssl.SSLContext, request: UserRequest) -> tuple[str, httpx.Response]:
     """Return the URL that ran the request, and its response. Raises Failure.
 
-    If a redirect leads nowhere, `url` is tried again, because a load balancer can select another node.
+    If a redirect leads nowhere, `url` is retried, because a load balancer can select another node.
     """
     addresses, seen = deque([url] * CONNECTION_ATTEMPTS), {url}
     while addresses:

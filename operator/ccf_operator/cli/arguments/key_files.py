@@ -41,9 +41,12 @@ def config_directory() -> Path:
     return (base if base.is_absolute() else Path.home() / ".config") / "kubectl-ccf"
 
 
-def key_directory(network: str) -> Path:
-    """Return the default directory for a network's keys, which may not exist. Raises Failure for an invalid name."""
-    return config_directory() / "keys" / _checked(network)
+def key_directory(network: str | None) -> Path:
+    """Return the default directory for a network's keys, which may not exist. Raises Failure for an invalid name.
+
+    `network` is None if the command line has only --url.
+    """
+    return config_directory() / "keys" / _checked(network or "default")
 
 
 def signing_key_paths(directory: Path, name: str) -> KeyPair:

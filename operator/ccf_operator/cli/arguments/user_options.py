@@ -30,7 +30,7 @@ class UserOptions:
             case None, Path() as cert, Path() as key:
                 return UserFiles(cert=cert, key=key)
             case str(name), None, None:
-                pair = signing_key_paths(key_directory(target.name or "default"), name)
+                pair = signing_key_paths(key_directory(target.name), name)
                 if not pair.private.exists():
                     why = f"{pair.private.parent} has no key for user {name}."
                     raise Failure(Exit.NOT_FOUND, why, "Check the name, or specify --user-cert and --user-key.")

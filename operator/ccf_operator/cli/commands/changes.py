@@ -25,13 +25,14 @@ from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.arguments import key_files, saved_keys
 from ccf_operator.cli.arguments.options import AttestationOptions, ServiceOptions, SigningOptions, on_service
 from ccf_operator.cli.arguments.target import Target
-from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
+from ccf_operator.cli.arguments.user_files import name_of, refusing_bad_input
 from ccf_operator.cli.connections.member_session import session_of, sign
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
+from ccf_operator.cli.governance.identity import load_encryption_public_key
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
@@ -218,8 +219,7 @@ class AddMember:
         pem, data, key = participants.read_certificate(self.file), participants.parse_data(self.data), None
         user_keys.member_key(load_certificate(pem), name_of(self.file))
         if self.public_key is not None:
-            content = read_bytes(self.public_key, "the encryption public key")
-            key = user_keys.public_key_pem(user_keys.read_encryption_public_key(content, name_of(self.public_key)))
+            key = load_encryption_public_key(self.public_key)
         if self.role is not None and (self.role is RecoveryRole.NON_PARTICIPANT) != (key is None):
             why = f"The role {self.role} {'does not take' if key else 'requires'} an encryption key."
             raise Failure(Exit.USAGE, why, f"{'Omit' if key else 'Add'} --enc-pub-key, or change --recovery-role.")
@@ -267,7 +267,7 @@ class RemoveMember:
 
 
 def _user_files(target: Target, name: str) -> key_files.KeyPair:
-    return key_files.signing_key_paths(key_files.key_directory(target.name or "default"), name)
+    return key_files.signing_key_paths(key_files.key_directory(target.name), name)
 
 
 def _local_certificate(files: key_files.KeyPair) -> str | None:

@@ -13,7 +13,7 @@ from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.connections.url_access import open_url_session, previous_identity
 from ccf_operator.cli.display.formatting import Format, grouped
 from ccf_operator.cli.display.output import labelled_values, print_sections, titled, write
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import error_console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs.user_keys import certificate_pem
 from ccf_operator.model.command_lines import plugin_command
@@ -51,11 +51,9 @@ async def _from_service(target: Target, previous: bool) -> tuple[str, str]:
             rows = [("Previous service key", grouped(earlier.key))]
     out = error_console()
     print_sections(out, titled("Service", labelled_values(rows)))
-    out.print(
-        "warning: Anyone who controls this address can present a certificate. Before you trust this one, compare the "
-        "key with the other members over a separate channel.",
-        style="warn",
-        soft_wrap=True,
+    warn(
+        "Anyone who controls this address can present a certificate. Before you trust this one, compare the "
+        "key with the other members over a separate channel."
     )
     return certificate_pem(load_certificate(found)), key_fingerprint(found)
 

@@ -47,7 +47,7 @@ async def save(
     if member is not None:
         if cert or key or enc_key:
             raise Failure(Exit.USAGE, "You cannot specify both --member and a member's files.", "Omit one of them.")
-        directory = key_directory(target.name or "default")
+        directory = key_directory(target.name)
         pair = signing_key_paths(directory, member)
         cert, key, enc_key = pair.public, pair.private, encryption_key_paths(directory, member).private
     if cert is None and (key or enc_key or user is None):

@@ -55,6 +55,13 @@ def load_member(certificate: Path, key: Path) -> Member:
         return Member(*user_keys.read_member_identity(public, name_of(certificate), private, name_of(key)))
 
 
+def load_encryption_public_key(file: Path) -> str:
+    """Return the RSA public key in a file as PEM. Raises Failure if the file is invalid."""
+    content = read_bytes(file, "the encryption public key")
+    with refusing_bad_input():
+        return user_keys.public_key_pem(user_keys.read_encryption_public_key(content, name_of(file)))
+
+
 def load_encryption_key(file: Path) -> str:
     """Return the RSA private key in a file as PEM. Raises Failure if the file is invalid."""
     content = read_bytes(file, "the encryption key")

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 
 from ccf_operator.api import backup_location
 from ccf_operator.api.cel_rules import PATTERNS
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 
 ADDRESSES = "s3://BUCKET[/PREFIX], az://CONTAINER[/PREFIX], gs://BUCKET[/PREFIX], pvc://PVC[/PREFIX]"
@@ -179,8 +179,7 @@ def check_unused_options(address: str, options: StorageOptions) -> None:
     if refused := [option for option in given if option not in _IGNORED_BY_EARLIER_RELEASES]:
         raise _does_not_apply(refused[0], scheme)
     for option in given:
-        warning = f"warning: {option} is ignored, because it does not apply to {scheme}:// addresses."
-        error_console().print(warning, style="warn", soft_wrap=True)
+        warn(f"{option} is ignored, because it does not apply to {scheme}:// addresses.")
 
 
 def location(address: str, options: StorageOptions) -> dict[str, Any]:

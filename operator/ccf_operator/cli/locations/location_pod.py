@@ -9,7 +9,7 @@ import time
 from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.operator_pods import find_operator
-from ccf_operator.cli.display.terminal import error_console
+from ccf_operator.cli.display.terminal import error_console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.contract.backup_listing import Listing, find_listing
 from ccf_operator.model.command_lines import kubectl_command
@@ -104,5 +104,4 @@ async def _delete(kubectl: Kubectl, name: str, *, exists: bool) -> None:
     except KubectlFailed as error:
         if exists:
             command = kubectl_command(*kubectl.flags, "delete", "pod", name)
-            warning = f"warning: The plugin could not delete its pod: {error}\nTo delete it, run:\n  {command}"
-            error_console().print(warning, style="warn", soft_wrap=True)
+            warn(f"The plugin could not delete its pod: {error}\nTo delete it, run:\n  {command}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import json
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -62,7 +61,7 @@ async def apply(kubectl: Kubectl, blueprint: Blueprint, directory: Path, operato
     if blueprint.operator is not None:
         objects = {"apiVersion": "v1", "kind": "List", "items": operator_member_objects(blueprint, operators)}
         # A client-side apply would copy the private key into an annotation.
-        output += await kubectl.run("apply", "--server-side", "--filename", "-", stdin=json.dumps(objects))
+        output += await kubectl.apply(objects, "--server-side")
     return output + await kubectl.run(*apply_directory)
 
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.identity import load_certificate
+from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, directory_files
-from ccf_operator.cli.new_network.options import check_blueprint, read_public_key
+from ccf_operator.cli.new_network.options import check_blueprint
 from ccf_operator.member.durable_files import replace_file
 
 
@@ -45,7 +45,7 @@ def _with_keys(member: InitialMember, keys: Path) -> InitialMember:
     member = replace(member, certificate=load_certificate(ensure_signing_key(keys, member.name).public).pem)
     if member.encryption_key is None:
         return member
-    return replace(member, encryption_key=read_public_key(ensure_encryption_key(keys, member.name).public))
+    return replace(member, encryption_key=load_encryption_public_key(ensure_encryption_key(keys, member.name).public))
 
 
 def _refuse_other_files(blueprint: Blueprint, directory: Path) -> None:

@@ -16,15 +16,15 @@ import typer
 from ccf_operator.api.spec import MEMBER_NAME_PATTERN
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.arguments.manifest_file import parse_spec
-from ccf_operator.cli.arguments.user_files import read_bytes, read_text, refusing_bad_input, script_files
+from ccf_operator.cli.arguments.user_files import read_text, script_files
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Verdict, try_constitution
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.identity import load_certificate
+from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
 from ccf_operator.domain.spec_references import resolve
-from ccf_operator.inputs import limits, user_keys
+from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
 
 _MEMBER_FORMS = "Use NAME to generate keys, or NAME=CERT_FILE,ENCRYPTION_PUBLIC_KEY_FILE for existing keys."
@@ -166,14 +166,8 @@ def _read_member(text: str) -> InitialMember:
     if not has_files:
         return InitialMember(name)
     certificate, *others = (Path(os.path.expanduser(path)) for path in paths)  # A shell keeps ~ after a comma.
-    return InitialMember(name, load_certificate(certificate).pem, read_public_key(others[0]) if others else None)
-
-
-def read_public_key(file: Path) -> str:
-    """Return the encryption public key in a file as PEM. Raises Failure if the file is invalid."""
-    with refusing_bad_input():
-        content = read_bytes(file, "the encryption public key")
-        return user_keys.public_key_pem(user_keys.read_encryption_public_key(content, str(file)))
+    pem = load_certificate(certificate).pem
+    return InitialMember(name, pem, load_encryption_public_key(others[0]) if others else None)
 
 
 def _read_constitution(paths: Sequence[Path]) -> dict[str, str]:

@@ -50,6 +50,8 @@ class ObstacleReason(StrEnum):
     INVALID = "Invalid"
     NOT_FOUND = "NotFound"
     NOT_RENDERABLE = "NotRenderable"
+    SECRET_NOT_ALLOWED = "SecretNotAllowed"
+    SIDECAR_OMITTED = "SidecarOmitted"
     SECURITY_POLICY_UNUSABLE = "SecurityPolicyUnusable"
     UNAVAILABLE = "Unavailable"
     UNSCHEDULABLE = "Unschedulable"

@@ -25,7 +25,7 @@ from ccf_operator.controller.network_object import is_deleting, network_ref, spe
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
-from ccf_operator.controller.pod_creation import create_helper_pod
+from ccf_operator.controller.pod_creation import create_helper_pod, create_if_allowed
 from ccf_operator.domain.backups.conditions import backup_health
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, is_busy, record_refusal
 from ccf_operator.domain.backups.origin import has_started, origin_of
@@ -48,6 +48,7 @@ from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, pod_view, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels, names
+from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, finder_pod, verifier_pod
 from ccf_operator.runtime import logs
@@ -73,6 +74,7 @@ class Backups:
 
     Backups are not reconciled while there is a problem, because the API server would drop fields of their status.
     """
+    allowed_secrets: AllowedSecrets = ALL_SECRETS
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
     _verifying: dict[str, str] = field(default_factory=dict)
     """Maps the UID of each backup that is being verified to the UID of its network."""
@@ -188,13 +190,14 @@ class Backups:
         try:
             if kind == "Pod":
                 pods = view.network_spec.pods if view.network_spec is not None and view.network is not None else None
-                await create_helper_pod(self.gateway, self.gateway.create, manifest, pods)
+                create = partial(create_if_allowed, self.allowed_secrets, self.gateway.create)
+                await create_helper_pod(self.gateway, create, manifest, pods)
             else:
                 await self.gateway.create(manifest)
         except KubeError as error:
             reason = reason_of(error)
             details = explain_refusal(f"{kind} {name}", view.namespace, reason, error.message, view.now)
-            why = f"The API server rejected the backup's {kind}. {details}"
+            why = f"The backup's {kind} was rejected. {details}"
             if not isinstance(error, Unavailable):
                 return why
             if reason is ObstacleReason.WEBHOOK_FAILED:  # The outage of a webhook must not use up the attempts.

@@ -63,7 +63,12 @@ class Operator:
         self.cache.hosts.on_change = self.loops.hosts_changed
         self.orphans = OrphanedPods(gateway)
         self.backups = Backups(
-            gateway, settings.image, clock, metrics, withheld=lambda: definitions.problem_of(labels.BACKUP_KIND)
+            gateway,
+            settings.image,
+            clock,
+            metrics,
+            withheld=lambda: definitions.problem_of(labels.BACKUP_KIND),
+            allowed_secrets=settings.allowed_secrets,
         )
         self.schedules = BackupSchedules(
             gateway, clock, metrics, withheld=lambda: definitions.problem_of(labels.SCHEDULE_KIND)
@@ -132,6 +137,7 @@ class Operator:
             ask_governance=partial(ask_governance, pool=ConnectionPool()),
             cluster_domain=settings.cluster_domain,
             stage_image=settings.image,
+            allowed_secrets=settings.allowed_secrets,
             clock=self.clock,
             notify=wake.set,
             reachability=self._reachability,

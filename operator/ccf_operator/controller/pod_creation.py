@@ -7,10 +7,11 @@ from collections.abc import Awaitable, Callable, Iterable
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.pod_settings import Pods
 from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
-from ccf_operator.kube.errors import KubeError
+from ccf_operator.kube.errors import KubeError, SecretNotAllowed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels
+from ccf_operator.model.allowed_secrets import AllowedSecrets, describe_refused
 from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
@@ -21,6 +22,14 @@ _CCF_ROLES = frozenset({labels.Role.NODE, labels.Role.CANDIDATE, labels.Role.WIN
 _log = logs.get(__name__)
 
 Create = Callable[[Raw], Awaitable[str]]
+
+
+async def create_if_allowed(allowed: AllowedSecrets, create: Create, pod: Raw) -> str:
+    """Create a pod with `create`, unless it uses a Secret that is not allowed. Raises KubeError."""
+    parts = [pod["spec"].get(field) for field in ("volumes", "initContainers", "containers")]
+    if refused := allowed.refused(pod["metadata"]["namespace"], parts):
+        raise SecretNotAllowed(describe_refused(refused))
+    return await create(pod)
 
 
 async def create_helper_pod(gateway: Gateway, create: Create, manifest: Raw, pods: Pods | None) -> str:

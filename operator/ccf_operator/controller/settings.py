@@ -12,6 +12,7 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 from ccf_operator import __version__
 from ccf_operator.controller.replicas.election import MAX_DURATION, LeaseTimes
 from ccf_operator.controller.replicas.sharding import ALL, Shard
+from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 
 
 class BadSettings(ValueError):
@@ -75,6 +76,11 @@ class Settings(BaseSettings):
         default=ALL,
         validation_alias="CCF_OPERATOR_SHARD",
         description="the shard of networks to manage as INDEX/COUNT, starting at 0, or empty for all networks",
+    )
+    allowed_secrets: AllowedSecrets = Field(
+        default=ALL_SECRETS,
+        validation_alias="CCF_OPERATOR_ALLOWED_SECRETS",
+        description="comma-separated NAMESPACE/NAME patterns of the Secrets that pods may use, or none",
     )
     cluster_domain: str = Field(
         default="cluster.local", validation_alias="CCF_OPERATOR_CLUSTER_DOMAIN", description="the cluster's DNS domain"
@@ -151,6 +157,11 @@ class Settings(BaseSettings):
     @classmethod
     def _as_shard(cls, given: Any) -> Any:
         return Shard.parse(given) if isinstance(given, str) else given
+
+    @field_validator("allowed_secrets", mode="before")
+    @classmethod
+    def _as_patterns(cls, given: Any) -> Any:
+        return AllowedSecrets.parse(given) if isinstance(given, str) else given
 
     @field_validator("pod_labels", mode="before")
     @classmethod

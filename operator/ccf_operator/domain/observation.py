@@ -30,6 +30,7 @@ from ccf_operator.contract.archive import ArchiveReport
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
+from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.labels import HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
 from ccf_operator.model.txid import TxID
@@ -566,6 +567,7 @@ class Observation:
     requested_user: int | None = None
     """The value of `spec.pods.runAsUser` in the CCFNetwork itself, or None if it was not read."""
     cluster_domain: str = "cluster.local"
+    allowed_secrets: AllowedSecrets = ALL_SECRETS
     stage_image: str = ""
     """The `stage` image for new pods. It is empty if unknown."""
     name_taken: tuple[str, ...] = field(default=())

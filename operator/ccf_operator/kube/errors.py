@@ -53,6 +53,10 @@ class Forbidden(KubeError):
     """The request was denied by authentication, RBAC, a quota, admission control or a terminating namespace."""
 
 
+class SecretNotAllowed(KubeError):
+    """The operator did not send the request, because the pod uses a Secret that `allowedSecrets` does not allow."""
+
+
 class Invalid(KubeError):
     """The API server does not accept the object."""
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 
 from ccf_operator.api.obstacle_status import ObstacleReason
-from ccf_operator.kube.errors import Conflict, Forbidden, Invalid, KubeError, NameTaken, NotFound
+from ccf_operator.kube.errors import Conflict, Forbidden, Invalid, KubeError, NameTaken, NotFound, SecretNotAllowed
 
 _BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
     (re.compile(r"failed calling webhook|failed to call webhook"), ObstacleReason.WEBHOOK_FAILED),
@@ -42,6 +42,7 @@ _BY_KIND: dict[type[KubeError], ObstacleReason] = {
     NotFound: ObstacleReason.NOT_FOUND,
     Conflict: ObstacleReason.CONFLICT,
     NameTaken: ObstacleReason.NAME_TAKEN,
+    SecretNotAllowed: ObstacleReason.SECRET_NOT_ALLOWED,
     Invalid: ObstacleReason.INVALID,
 }
 

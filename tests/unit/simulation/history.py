@@ -32,10 +32,12 @@ from ccf_operator.domain.observation import (
     SpecReferences,
     VolumeSnapshotView,
 )
+from ccf_operator.domain.refused_secrets import refused_for_ccf
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels, names
+from ccf_operator.model.allowed_secrets import ALL_SECRETS
 from required_actions import node_ids_to_remove, nodes_to_trust
 from unit.simulation import member_endpoint
 from unit.simulation.ccf_model import (
@@ -122,6 +124,7 @@ class History:
         self.refused: frozenset[type[fx.Effect]] = frozenset()
         """Kinds of effects that the API server refuses."""
         self.refusals = RefusedEffects(self._seconds)
+        self.allowed_secrets = ALL_SECRETS
         self.least_trusted = 0
         """The number of trusted nodes that the PodDisruptionBudget requires."""
         self.statuses: list[NetworkStatus] = []
@@ -148,6 +151,7 @@ class History:
             spec=self.spec,
             status=self.status,
             inputs=INPUTS,
+            allowed_secrets=self.allowed_secrets,
             pods=pods,
             claims=claims,
             config_maps=frozenset(self.cluster.config_maps),
@@ -278,12 +282,14 @@ class History:
         """Apply an effect, unless it is in backoff or the API server refuses it."""
         if not self.refusals.is_due(effect, dependencies(effect, observation)):
             return
+        is_refused = type(effect) in self.refused
         if isinstance(effect, fx.CreateNode):
             record = self.status.node(effect.node)
             assert record is not None, "a node is created only when it is on record"
             planned = spec_of_node(observation.spec, observation.inputs, record, self.status.current_revision)
             assert planned is not None, f"{effect.node} cannot be made any more"
-        if type(effect) in self.refused:
+            is_refused |= bool(refused_for_ccf(observation, planned))
+        if is_refused:
             no = refusal(effect, Forbidden("a policy says no", status=403), observation, passing=False)
             self.refusals.refuse(no, dependencies(effect, observation), urgent=self.status.attempt is not None)
         else:
@@ -686,6 +692,7 @@ class History:
         """Repair every temporary fault."""
         self.cut_off_since = None
         self.refused = frozenset()
+        self.allowed_secrets = ALL_SECRETS
         if self.spec.image not in IMAGES:
             self.correct_image()
         self.roll_out(paused=False)

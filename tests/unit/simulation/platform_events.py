@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import get_args
 
+from additions import TOKEN
 from ccf_operator.api.ccf_settings import LogLevel
+from ccf_operator.api.pod_additions import EnvironmentVariable
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
+from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGE, IMAGES, Pod
 
@@ -144,6 +147,18 @@ def _pause(history: History, pick: int, how: int) -> None:
     history.roll_out(paused=how > 0)
 
 
+def use_secret(history: History, *, used: bool) -> None:
+    """Add a variable from a Secret to the CCF container, or remove it."""
+    history.spec = history.spec.model_copy(update={"env": [EnvironmentVariable.model_validate(TOKEN)] if used else []})
+    history.generation += 1
+
+
+def _secret(history: History, pick: int, how: int) -> None:
+    """Change whether CCF uses a Secret, and whether the chart allows it."""
+    use_secret(history, used=pick % 4 < 3)
+    history.allowed_secrets = ALL_SECRETS if how % 2 else AllowedSecrets(())
+
+
 PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "reject": _reject,
     "image": _image,
@@ -162,4 +177,5 @@ PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "resume": _resume,
     "replace": _replace,
     "pause": _pause,
+    "secret": _secret,
 }

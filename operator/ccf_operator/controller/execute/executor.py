@@ -11,12 +11,12 @@ import asyncio
 import logging
 import secrets
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any, assert_never
 
 from ccf_operator.api.decision_status import CCFRecoveryDecisionStatus
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
@@ -26,7 +26,7 @@ from ccf_operator.controller.execute.owned_objects import OwnedObjects
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
-from ccf_operator.controller.pod_creation import create_helper_pod, create_node_pod
+from ccf_operator.controller.pod_creation import create_helper_pod, create_if_allowed, create_node_pod
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.cluster.owner_references import known_network_uids
@@ -34,6 +34,7 @@ from ccf_operator.domain.effects import Effect, NodeRequest, Order
 from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.nodes.sidecars import services_ignore_readiness
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect, RequestFailure
+from ccf_operator.domain.refused_secrets import without_refused_sidecars
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, is_recovering_adopted
 from ccf_operator.kube.errors import Conflict, KubeError, NameTaken, Unavailable, retry_after
 from ccf_operator.kube.gateway import Gateway, Raw
@@ -222,7 +223,8 @@ class Executor:
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
         namespace, spec, image = network.namespace, observation.spec, self.platform.stage_image
         gateway, objects, owners = self.gateway, self.objects, known_network_uids(observation, status)
-        create_helper = partial(create_helper_pod, gateway, objects.create, pods=spec.pods)
+        create_pod = partial(create_if_allowed, observation.allowed_secrets, objects.create)
+        create_helper = partial(create_helper_pod, gateway, create_pod, pods=spec.pods)
         match effect:
             case fx.CreateClaim(volume):
                 return await objects.create(claim(spec, network, volume, _last_node_on(status, volume)))
@@ -364,11 +366,14 @@ class Executor:
             await checks.check_no_second_service(self.gateway, self.namespaces, observation, origin)
         token = secrets.token_urlsafe()
         wanted = order(self.platform, network, observation.spec, status, observation.inputs, node, token)
+        if wanted.record.command is not Command.START:  # No sidecar may block a recovery or the repair of a service.
+            wanted = replace(wanted, spec=without_refused_sidecars(observation, wanted.spec))
         config_map, pod = node_objects(wanted)
         if (name := pod["metadata"]["name"]) in observation.pods:
             await checks.check_config_digest(self.gateway, network.namespace, name, config_map)
         outcome = await self.objects.create_all(*filter(None, [policy_copy(wanted)]), config_map)
-        return await create_node_pod(self.gateway, self.objects.create, pod, wanted) or outcome
+        create_pod = partial(create_if_allowed, observation.allowed_secrets, self.objects.create)
+        return await create_node_pod(self.gateway, create_pod, pod, wanted) or outcome
 
     def _history_sender(
         self, observation: Observation, network: NetworkRef, status: NetworkStatus, effect: fx.SendHistory

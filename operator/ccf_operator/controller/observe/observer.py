@@ -106,6 +106,7 @@ from ccf_operator.kube.parsing import (
 from ccf_operator.kube.share_reports import share_report
 from ccf_operator.kube.watch_cache import CachedReads, version_of
 from ccf_operator.model import labels, names
+from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.names import NetworkRef
 
 PERSISTENT_VOLUME_SECONDS = 60.0
@@ -140,6 +141,7 @@ class Observer:
         member: OperatorMember,
         cluster_domain: str = "cluster.local",
         stage_image: str = "",
+        allowed_secrets: AllowedSecrets = ALL_SECRETS,
         ask: Ask = node_client.ask,
         ask_governance: AskGovernance = reader.ask_governance,
         clock: Clock = now,
@@ -156,6 +158,7 @@ class Observer:
         self._gateway = gateway
         self._reads: Gateway | CachedReads = gateway
         self._member = member
+        self._allowed_secrets = allowed_secrets
         self._cluster_domain, self._stage_image = cluster_domain, stage_image
         self._node_poller = NodePoller(ask, notify)
         self._ask = ask
@@ -284,6 +287,7 @@ class Observer:
             volume_snapshots=volume_snapshots,
             cluster_domain=self._cluster_domain,
             stage_image=self._stage_image,
+            allowed_secrets=self._allowed_secrets,
             name_taken=name_taken,
             decisions=decisions,
             schedules=schedules,

@@ -33,7 +33,9 @@ from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.obstacles.services import seconds_unready, service_problems
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
 from ccf_operator.model import names
+from ccf_operator.model.allowed_secrets import describe_refused
 
 NORMAL_WAITING_REASONS = frozenset({"PodInitializing", "ContainerCreating"})
 """Waiting reasons of a container that is starting normally."""
@@ -421,6 +423,28 @@ def _security_policy(context: ReadOnlyContext) -> Iterator[Obstacle]:
         yield _obstacle(context.now, ObstacleSource.API_SERVER, about, ObstacleReason.SECURITY_POLICY_UNUSABLE, problem)
 
 
+def _refused_secrets(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield the refused Secrets before a pod needs them. A recovery reports only the pods that it cannot create."""
+    secrets = refused_for_nodes(context.observation, context.spec) + refused_for_archive(context.observation)
+    if secrets and context.status.attempt is None:
+        about = f"CCFNetwork {context.name}"
+        reason = ObstacleReason.SECRET_NOT_ALLOWED
+        yield _obstacle(context.now, ObstacleSource.API_SERVER, about, reason, describe_refused(secrets))
+
+
+def _omitted_sidecars(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield the nodes that started without a sidecar whose Secrets are allowed by now."""
+    if context.status.attempt is not None or refused_for_nodes(context.observation, context.spec):
+        return
+    for record in context.status.joined_nodes():
+        if record.revision != context.revision or (pod := context.pod(record)) is None:
+            continue
+        if omitted := [sidecar.name for sidecar in context.spec.pods.sidecars if sidecar.name not in pod.sidecars]:
+            message = f"The pod was created without these sidecars: {', '.join(omitted)}."
+            reason = ObstacleReason.SIDECAR_OMITTED
+            yield _obstacle(context.now, ObstacleSource.API_SERVER, f"Pod {pod.name}", reason, message)
+
+
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Yield the network's pods that should start. Those that nothing waits for are left out."""
     stopped = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
@@ -455,4 +479,6 @@ _SOURCES = (
     _user_not_assigned,
     _newer_formats,
     _security_policy,
+    _refused_secrets,
+    _omitted_sidecars,
 )

@@ -13,7 +13,7 @@ from enum import StrEnum
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.deletion_status import DeletionReason
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.reasons import MemberReason, Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.restore_status import SearchResult
@@ -82,7 +82,9 @@ from ccf_operator.domain.presentation.write_check_summary import (
 )
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
+from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_ccf
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.allowed_secrets import describe_refused
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
 
@@ -170,6 +172,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
         "policy is Delete. `MembersCannotOpen` means that the constitution would not let the members "
         "[open a recovered service](../operate/operator-member.md#keep-recovery-possible). "
+        "`SecretNotAllowed` means that a recovery needs a [refused Secret](../concepts/security.md#restrict-secrets). "
         "The other reasons report damaged or incomplete ledgers, or "
         "[objects that are being deleted](../runbooks/volumes-at-risk.md). Unknown means that the operator has not "
         "confirmed that the writes of a node with a RuntimeClass "
@@ -181,6 +184,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
             "LedgersDamaged",
             "LedgersIncomplete",
             MEMBERS_CANNOT_OPEN,
+            ObstacleReason.SECRET_NOT_ALLOWED,
             Reason.LEDGER_NOT_ON_VOLUME,
             LEDGER_UNCHECKED,
             *(reason for reason in DeletionReason if reason is not DeletionReason.OTHER),
@@ -537,6 +541,12 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
         return ConditionState(False, "LedgersIncomplete", describe_backfills(status) or message)
     if (problem := opening_problem(context)) is not None:
         return ConditionState(False, MEMBERS_CANNOT_OPEN, problem)
+    secrets = refused_for_ccf(context.observation, context.node_spec)
+    if status.archive is not None:  # A site must claim its archive.
+        secrets += refused_for_archive(context.observation)
+    if secrets:
+        message = f"{describe_refused(secrets)} A recovery needs them. Allow them, or remove the references."
+        return ConditionState(False, ObstacleReason.SECRET_NOT_ALLOWED, message)
     if (unchecked := summarize_unchecked(context)) is not None:
         return unchecked
     not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")

@@ -236,6 +236,19 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _API,
+        ObstacleReason.SECRET_NOT_ALLOWED,
+        "The chart does not [allow a Secret](../concepts/security.md#restrict-secrets) that a pod would use.",
+        "Remove the references to these Secrets, or ask the operator's administrator to add them to the chart value "
+        "allowedSecrets.",
+    ),
+    Advice(
+        _API,
+        ObstacleReason.SIDECAR_OMITTED,
+        "The node started without a sidecar, because the sidecar's Secret was not allowed at that time.",
+        "To replace the node with one that has its sidecars, add {name} to spec.rollout.replace.",
+    ),
+    Advice(
+        _API,
         ObstacleReason.SECURITY_POLICY_UNUSABLE,
         "The ConfigMap in `spec.confidential.securityPolicy` is missing or invalid, or differs from `hostData`. No new "
         "revision can start. Running nodes continue, and replacements and recoveries use the operator's saved copy.",

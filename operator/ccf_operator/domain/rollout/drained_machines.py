@@ -21,6 +21,7 @@ from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import MachineView, PodView
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.refused_secrets import refused_for_nodes
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
 
 REPLACEMENT_TIMEOUT = timedelta(minutes=3)
@@ -77,6 +78,8 @@ def is_replacement_possible(context: ReadOnlyContext) -> bool:
     rollout = context.status.rollout
     has_failed = rollout is not None and rollout.failure is not None and not has_way_back(context)
     if context.spec.rollout.paused or has_failed or context.observation.machines is None:
+        return False
+    if refused_for_nodes(context.observation, context.spec) and not has_way_back(context):
         return False
     return _is_replacement_expected(context) and joiner_refusal(context) is None
 

@@ -41,8 +41,10 @@ from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_r
 from ccf_operator.domain.nodes.pod_progress import awaits_ccf_image
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.refused_secrets import refused_for_ccf, refused_for_nodes
 from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
+from ccf_operator.model.allowed_secrets import describe_refused
 
 PULLED_WITHIN = timedelta(minutes=2)
 """How long an image may be unavailable before the operator tries another. Registries have brief outages."""
@@ -77,7 +79,8 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     failed, refused = _rollout_failure(context), _refusal(context)
     back = _rollback_revision(context, failed)
     is_relied_on = failed is None and refused is None and _has_joined(context, requested)
-    if status.service.opened_at is None or (is_relied_on and (back is None or not _unsupported(context, context.spec))):
+    has_bad_settings = back is not None and _describe_bad_settings(context)
+    if status.service.opened_at is None or (is_relied_on and not has_bad_settings):
         return None
     others = (it for it in _known(status) if it != requested and refused_return(status, it.image) is None)
     usable = (it for it in others if _has_policy_text(context, it))
@@ -115,16 +118,18 @@ def _has_policy_text(context: ReadOnlyContext, of: Revision) -> bool:
 def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) -> CurrentRevision | None:
     """Return the previous revision if new nodes need its settings as well as its image, and otherwise None.
 
-    They need the previous settings in three cases: the rollout of the spec has failed, the spec's settings have already
-    failed with the previous image, or those settings do not fit the previous image. Changing only the image would not
+    They need the previous settings if the rollout of the spec has failed, or if the spec's settings use a refused
+    Secret, have already failed with the previous image, or do not fit that image. Changing only the image would not
     help in those cases.
     """
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
         return None
+    if refused_for_ccf(context.observation, with_settings(context.spec, current.settings)):
+        return None
     if context.spec.is_confidential:
         return current if _has_policy_text(context, current) else None
-    if failed is not None:
+    if failed is not None or refused_for_nodes(context.observation, context.spec):
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
     mixed = with_image(context.spec, current.image, current.command)
@@ -133,6 +138,13 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     return (
         current if has_failed == revision_digest(mixed) or is_other_platform or _unsupported(context, mixed) else None
     )
+
+
+def _describe_bad_settings(context: ReadOnlyContext) -> str:
+    """Describe why the operator refuses the spec's settings. The result is empty if it does not."""
+    if secrets := refused_for_nodes(context.observation, context.spec):
+        return describe_refused(secrets)
+    return " ".join(map(str, _unsupported(context, context.spec)))
 
 
 def _unsupported(context: ReadOnlyContext, spec: CCFNetworkSpec) -> tuple[UnsupportedSetting, ...]:
@@ -245,8 +257,8 @@ def _objection(
         return FallbackReason.REFUSED, describe_unusable_policy(context)
     if refused is not None:
         return FallbackReason.REFUSED, f"The operator refuses the CCF version of the image in the spec ({refused.why})."
-    if unsupported := _unsupported(context, context.spec):
-        return FallbackReason.REFUSED, " ".join(map(str, unsupported))
+    if problem := _describe_bad_settings(context):
+        return FallbackReason.REFUSED, problem
     if status.attempt is not None or status.quorum.verdict is Verdict.LOST:  # Otherwise the rollout tests it.
         if before is not None and before.reason is FallbackReason.FAILED and before.instead_of == requested:
             return before.reason, before.message

@@ -29,6 +29,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
+from ccf_operator.domain.refused_secrets import refused_for_nodes
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import (
     awaits_permission,
@@ -49,6 +50,7 @@ from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.rollout.unverified_volumes import describe_unverified, unverified_new_nodes
 from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from ccf_operator.model.allowed_secrets import describe_refused
 from ccf_operator.model.plurals import counted
 
 _RECONFIGURING = RolloutPhase.REPLACING_NODE, "The service is committing a change to its set of nodes."
@@ -395,6 +397,8 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
         return RolloutPhase.WAITING, f"The service has only {len(trusted)} of {context.spec.nodes} nodes."
     if has_way_back(context):  # New nodes use the previous policy.
         return None
+    if secrets := refused_for_nodes(context.observation, context.spec):
+        return RolloutPhase.WAITING, describe_refused(secrets)
     if not has_usable_policy(context, context.spec):
         return RolloutPhase.WAITING, describe_unusable_policy(context)
     if awaits_host_data(context):

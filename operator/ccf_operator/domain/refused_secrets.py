@@ -1,0 +1,44 @@
+"""Decides what a network can still do if it refers to Secrets that the chart value `allowedSecrets` does not allow.
+
+These rules only plan and report. `controller.pod_creation` enforces the value on every pod.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.base import ApiModel
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.domain.observation import Observation
+
+
+def refused_for_nodes(observation: Observation, spec: CCFNetworkSpec) -> list[str]:
+    """Return all refused Secrets of a node's pod."""
+    return _refused(observation, *spec.env, *spec.pods.volumes, *spec.pods.sidecars)
+
+
+def refused_for_ccf(observation: Observation, spec: CCFNetworkSpec) -> list[str]:
+    """Return the refused Secrets of the CCF container. No node starts with such a spec."""
+    return refused_for_nodes(observation, without_refused_sidecars(observation, spec))
+
+
+def refused_for_archive(observation: Observation) -> list[str]:
+    """Return the refused Secrets of the network's CCFArchive."""
+    return _refused(observation, observation.archive.spec.destination) if observation.archive is not None else []
+
+
+def without_refused_sidecars(observation: Observation, spec: CCFNetworkSpec) -> CCFNetworkSpec:
+    """Return the spec without the sidecars that use a refused Secret, and the refused volumes that CCF does not use."""
+    pods = spec.pods
+    dropped = {volume.name for volume in pods.volumes if _refused(observation, volume)}
+    dropped -= {mount.name for mount in pods.volume_mounts}
+    volumes = [volume for volume in pods.volumes if volume.name not in dropped]
+    sidecars = [
+        sidecar
+        for sidecar in pods.sidecars
+        if not _refused(observation, sidecar) and dropped.isdisjoint(mount.name for mount in sidecar.volume_mounts)
+    ]
+    return spec.model_copy(update={"pods": pods.model_copy(update={"volumes": volumes, "sidecars": sidecars})})
+
+
+def _refused(observation: Observation, *parts: ApiModel) -> list[str]:
+    manifests = [part.model_dump(by_alias=True) for part in parts]
+    return observation.allowed_secrets.refused(observation.namespace, manifests)

@@ -47,6 +47,13 @@ groups:
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} loses its quorum if one Kubernetes node or one zone fails. See its FailureTolerant condition.
           runbook_url: docs/runbooks/placement-at-risk.md
+      - alert: CCFPodsUnprotected
+        expr: ccf_network_condition{condition="EvictionProtected", status="false"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has a serving pod that no PodDisruptionBudget protects. See its EvictionProtected condition.
+          runbook_url: docs/runbooks/pods-unprotected.md
       - alert: CCFServiceUnavailable
         expr: ccf_network_condition{condition="ServicesReady", status="false"} == 1
         for: 10m

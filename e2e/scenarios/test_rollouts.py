@@ -24,8 +24,16 @@ def test_nodes_are_upgraded_under_load_without_a_manual_step(
     governed: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:
     bank = governed()
-    new, began = bank.setting.faults.alias_image(bank.setting.image), time.monotonic()
-    before = _change(bank, image=new)
+    new = bank.setting.faults.alias_image(bank.setting.image)
+    before = _change(bank, image=new, pods=_with_sidecar(bank, secret="tpyo"))
+    _check_held(bank, before, secret="tpyo")
+    _change(bank, image=new, pods=_with_sidecar(bank, secret="token"))
+    _check_held(bank, before, secret="token")
+    bank.kubectl.run("create", "secret", "generic", "token", "--from-literal=token=example")
+    bank.wait_for(
+        "the rollout continues", lambda status: not status.get("obstacles") and not required(status), within=120
+    )
+    began = time.monotonic()
     asked: list[str] = []
 
     def complete(status: dict[str, Any]) -> bool:
@@ -86,6 +94,30 @@ def _change(bank: Network, **spec: Any) -> set[str]:
     before = set(bank.serving())
     bank.kubectl.apply(bank.manifest(**spec))
     return before
+
+
+def _with_sidecar(bank: Network, *, secret: str) -> dict[str, Any]:
+    """Return `spec.pods` with a sidecar that needs this Secret."""
+    token = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": secret, "key": "token"}}}
+    sidecar = {
+        "name": "exporter",
+        "image": bank.setting.image,
+        "command": ["/bin/sh", "-c", "sleep 86400"],
+        "env": [token],
+    }
+    return {**bank.manifest()["spec"].get("pods", {}), "sidecars": [sidecar]}
+
+
+def _check_held(bank: Network, before: set[str], *, secret: str) -> None:
+    """Check that the missing Secret stops the rollout, and that the budget still counts all old nodes."""
+
+    def is_held(status: dict[str, Any]) -> bool:
+        return status["reason"] == "RolloutStopped" and f'secret "{secret}" not found' in status["rollout"]["message"]
+
+    bank.wait_for("the missing Secret stops the rollout", is_held, within=180)
+    assert set(bank.trusted()) == before
+    budget = bank.kubectl.get("poddisruptionbudgets", f"{bank.name}-trusted")["status"]
+    assert (budget["currentHealthy"], budget["desiredHealthy"]) == (3, 2)
 
 
 def _is_complete(status: dict[str, Any]) -> bool:

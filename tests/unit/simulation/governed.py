@@ -112,6 +112,7 @@ class GovernedHistory(History):
         if after is not None:
             if after != before:
                 self._check_quorum_is_safe(before, after)
+                self._check_protection_is_kept(before, after)
             self._apply(leader, actions, after)
 
     def _apply(self, leader: Process, actions: tuple[Action, ...], after: frozenset[str]) -> None:
@@ -143,6 +144,14 @@ class GovernedHistory(History):
             return
         if len(before & after & living) < majority(len(after)):
             raise Violation(f"those who stay are no quorum any more: {len(before)} became {len(after)}")
+
+    def _check_protection_is_kept(self, before: frozenset[str], after: frozenset[str]) -> None:
+        """Check that a node in a Pending pod does not replace a healthy node in a Running pod."""
+        pending = {pod.process.node_id for pod in self.processes() if pod.process and pod.awaits_sidecar}
+        healthy = {record.node_id for record in self.status.live_nodes() if record.unhealthy is None}
+        staying = {pod.process.node_id for pod in self.processes() if pod.process and not pod.deleting}
+        if not self.late_now and (after - before) & pending and (before - after - pending) & healthy & staying:
+            raise Violation("a node in a Pending pod replaces a protected node")
 
     def trust_and_remove(self) -> None:
         """Vote for the proposal in the status. No vote is requested if the operator member decides alone."""

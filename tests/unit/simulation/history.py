@@ -24,6 +24,7 @@ from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.observation import (
+    ContainerView,
     DecisionView,
     MemberFiles,
     Observation,
@@ -53,7 +54,11 @@ from unit.simulation.ccf_model import (
 )
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
-from unit.simulation.status_invariants import assert_refusals_are_reported, assert_status_is_actionable
+from unit.simulation.status_invariants import (
+    assert_pending_pods_are_reported,
+    assert_refusals_are_reported,
+    assert_status_is_actionable,
+)
 
 NO_RESPONSE = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))
 HOST_DATA = digest("policy")
@@ -240,6 +245,7 @@ class History:
         plan = decide(observation)
         assert_status_is_actionable(plan.status)
         assert_refusals_are_reported(observation, plan.status)
+        assert_pending_pods_are_reported(observation, plan.status)
         self.asked += 1
         if not lost_update:
             if plan.status != self.status:
@@ -350,6 +356,7 @@ class History:
                 pod = self.cluster.pods.get(node) if is_new else None
                 if pod and (planned := spec_of_node(self.spec, INPUTS, pod.record, status.current_revision)):
                     pod.runtime_class = planned.pods.runtime_class_name
+                    pod.sidecars = {sidecar.name: ContainerView() for sidecar in planned.pods.sidecars}
             case fx.UngatePod(name, uid):
                 self.cluster.ungate(name, uid)
             case fx.DeletePod(name, uid, _):
@@ -642,6 +649,9 @@ class History:
     def evict(self, name: str) -> bool:
         """Request a pod's eviction, as a drain does. Return whether the PodDisruptionBudgets allow it."""
         pod = self.cluster.pods[name]
+        if pod.awaits_sidecar:
+            self.delete_by_hand(name)
+            return True
         in_recovery = (labels.Role.CANDIDATE.value, labels.Role.WINNER.value)
         if pod.labels.get(labels.ROLE) in in_recovery:
             return False
@@ -652,7 +662,8 @@ class History:
             and other.labels.get(labels.ROLE) not in in_recovery
             and not other.deleting
         ]
-        if pod in trusted and len(trusted) <= self.least_trusted:
+        available = [other for other in trusted if all(view.running for view in other.sidecars.values())]
+        if pod in trusted and len(available) - (pod in available) < self.least_trusted:
             return False
         self.delete_by_hand(name)
         return True
@@ -701,6 +712,7 @@ class History:
             self.cluster.power_on(machine.name)
             self.cluster.readmit_host(machine.name)
         self.cluster.sticks.clear()
+        self.cluster.sidecar_faults.clear()
         self.cluster.oom_container = None
         self.free_stuck()
         for pod in self.cluster.pods.values():
@@ -732,6 +744,11 @@ class History:
         if "kubectl ccf rollout resume" in self.status.next_step:
             self.roll_out(resumed_at=self.now.isoformat())
 
+    def replace_nodes_with_exited_sidecars(self) -> None:
+        """Follow the advice for the obstacle SidecarExited."""
+        if exited := [found.object_name for found in self.status.obstacles if found.reason == "SidecarExited"]:
+            self.roll_out(replace=exited)
+
     def free_stuck(self) -> None:
         """Unblock the stuck pods. A pod that lost its sandbox never starts again."""
         for pod in self.cluster.pods.values():
@@ -752,6 +769,7 @@ class History:
             self.submit_shares()
             self.trust_and_remove()
             self.resume_rollout_as_advised()
+            self.replace_nodes_with_exited_sidecars()
             self.delete_pods_as_advised()
             self.retain_volumes_as_advised()
             self.confirm_terminations()

@@ -144,6 +144,12 @@ class Pod:
     """Whether this is a staging pod, which runs only `stage`."""
     is_gated: bool = False
     sync_hangs_since: datetime | None = None
+    sidecars: dict[str, ContainerView] = field(default_factory=dict)
+
+    @property
+    def awaits_sidecar(self) -> bool:
+        """Whether a sidecar has not started, which keeps the pod Pending."""
+        return any(not view.running and view.terminated is None for view in self.sidecars.values())
 
     @property
     def durability(self) -> Durability:
@@ -279,6 +285,8 @@ class Kubernetes:
         """Whether every host can mount every volume, even while another host writes to it."""
         self.cached_in_vms = 0
         """How many unsynced entries a pod with its own VM loses when it terminates."""
+        self.sidecar_faults: dict[str, ContainerView] = {}
+        """The state that a sidecar with this name gets instead of starting. The kubelet retries while it waits."""
         self.uids = 0
         self.network_uid = FIRST_UID
         self.identity: IdentityView | None = None
@@ -565,6 +573,9 @@ class Kubernetes:
             pod.seen = ContainerView(started_at=now, terminated=Terminated(0, "Completed"))
         elif pod.process is not None and pod.process.alive:
             pod.seen = ContainerView(running=True, started_at=pod.seen.started_at or now)
+            for name, view in pod.sidecars.items():
+                if not view.running and view.terminated is None:
+                    pod.sidecars[name] = self.sidecar_faults.get(name, ContainerView(running=True, ready=True))
         elif pod.process is not None and pod.seen.terminated is None:
             pod.seen = ContainerView(started_at=now, terminated=_ccf_termination(pod))
 
@@ -826,6 +837,7 @@ class Kubernetes:
         return nodes | readers | self.probes.views()
 
     def _view(self, pod: Pod) -> PodView:
+        is_running = pod.seen.running and not pod.awaits_sidecar
         started = pod.stage_code is not None and (pod.rejected is None or pod.seen.terminated is not None)
         return PodView(
             name=pod.name,
@@ -834,7 +846,9 @@ class Kubernetes:
             finalizers=(labels.POD_FINALIZER,) if pod.finalizer else (),
             deleting=pod.deleting,
             created_at=pod.created_at,
-            phase="Failed" if pod.terminal or pod.rejected else ("Running" if pod.seen.running else "Pending"),
+            phase="Failed" if pod.terminal or pod.rejected else ("Running" if is_running else "Pending"),
+            sidecars=dict(pod.sidecars),
+            has_deadline=pod.terminal,
             ready=pod.seen.running,
             ip="10.0.0.1" if pod.machine and pod.stuck is not PodState.ATTACHING and not pod.rejected else None,
             machine=pod.machine,

@@ -7,9 +7,10 @@ from typing import get_args
 
 from additions import TOKEN
 from ccf_operator.api.ccf_settings import LogLevel
-from ccf_operator.api.pod_additions import EnvironmentVariable
+from ccf_operator.api.pod_additions import EnvironmentVariable, Sidecar
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
+from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGE, IMAGES, Pod
@@ -19,6 +20,10 @@ REASONS = ("NodeAffinity", "UnexpectedAdmissionError", "Evicted", "Preempting")
 
 BROKEN_IMAGE = "ccf:7-not-there"
 """An image that cannot be pulled."""
+
+MISSING_SECRET = ContainerView(waiting_reason="CreateContainerConfigError", waiting_message='secret "tpyo" not found')
+SLOW_PULL = ContainerView(waiting_reason="ContainerCreating")
+EXITED = ContainerView(terminated=Terminated(3, "Error"))
 
 
 def _chosen(pods: list[Pod], pick: int) -> list[Pod]:
@@ -159,6 +164,21 @@ def _secret(history: History, pick: int, how: int) -> None:
     history.allowed_secrets = ALL_SECRETS if how % 2 else AllowedSecrets(())
 
 
+def set_sidecar(history: History, name: str | None, fault: ContainerView | None = None) -> None:
+    """Give the spec this sidecar, or none. It has the `fault` in every pod where it has not started yet."""
+    sidecars = [Sidecar(name=name, image="exporter:1")] if name else []
+    history.spec = history.spec.model_copy(update={"pods": history.spec.pods.model_copy(update={"sidecars": sidecars})})
+    history.generation += 1
+    history.cluster.sidecar_faults.pop(name or "", None)
+    if name and fault:
+        history.cluster.sidecar_faults[name] = fault
+
+
+def _sidecar(history: History, pick: int, how: int) -> None:
+    """Add, change or remove a sidecar, and break or repair it."""
+    set_sidecar(history, ("exporter", "agent", None)[pick % 3], (MISSING_SECRET, SLOW_PULL, EXITED, None)[how % 4])
+
+
 PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "reject": _reject,
     "image": _image,
@@ -177,5 +197,6 @@ PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "resume": _resume,
     "replace": _replace,
     "pause": _pause,
+    "sidecar": _sidecar,
     "secret": _secret,
 }

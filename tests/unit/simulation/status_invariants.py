@@ -46,6 +46,16 @@ def assert_status_is_actionable(status: NetworkStatus) -> None:
         assert not any(words in status.next_step for words in _STOP_COMMANDS), status.next_step
 
 
+def assert_pending_pods_are_reported(observation: Observation, status: NetworkStatus) -> None:
+    """Check that the status names each serving pod that Kubernetes would evict regardless of its budget."""
+    [condition] = [condition for condition in status.conditions if condition.type == "EvictionProtected"]
+    serving = {record.pod_uid for record in status.live_nodes() if record.serving and record.stop is None}
+    for pod in observation.pods.values():
+        is_reported = condition.status == "False" and pod.name in condition.message
+        if pod.uid in serving and pod.phase == "Pending" and not pod.deleting and not is_reported:
+            raise Violation(f"{pod.name} serves in a Pending pod, and the status does not report it")
+
+
 def assert_refusals_are_reported(observation: Observation, status: NetworkStatus) -> None:
     """Check that each API server refusal is reported with its reason, and that no volume is abandoned because of it."""
     reported = {(one.object, one.reason) for one in status.obstacles}

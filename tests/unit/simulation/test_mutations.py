@@ -1579,6 +1579,20 @@ MUTATIONS = (
         scenarios.a_new_node_lags_while_nodes_are_replaced,
     ),
     Mutation(
+        22,
+        "a Pending pod replaces a protected one",
+        "domain.rollout.pending_pods.pending_surge_node",
+        _finds_nothing,
+        UnitTest("simulation.test_sidecars", "test_stopped_rollout_completes_after_the_fix", {"sidecar": None}),
+    ),
+    Mutation(
+        22,
+        "a Pending pod counts as protected",
+        "domain.quorum.eviction_protection.eviction_risk",
+        lambda *_: None,
+        UnitTest("simulation.test_sidecars", "test_recovery_proceeds_and_a_rollout_corrects_its_pending_pods"),
+    ),
+    Mutation(
         23,
         "new nodes that fail are tried for ever",
         "domain.rollout.failures.find_failure",

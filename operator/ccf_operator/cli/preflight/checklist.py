@@ -195,6 +195,7 @@ class Checklist:
             *await self._services(network, spec, status, operator),
             *judge_mesh(admitted.get("pod.joiner")),
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
+            *placement.judge_evictions(status),
             *storage.judge_class(spec.storage, classes),
             storage.judge_access_mode(spec.storage, destinations),
             storage.judge_durability(spec, status, admitted.get("pod.joiner")),

@@ -99,13 +99,14 @@ def _without_volume_list(network: Network) -> str:
 
 
 def _warnings(network: Network) -> list[RenderableType]:
-    """Return the messages of the conditions that warn about the CCF version, the durability and the Services."""
+    """Return the messages of the conditions that are only warnings."""
     return [
         Group(*labelled_paragraphs("Warning:", condition.message, "warn"))
         for condition in network.status.conditions
         if (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
         or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
         or (condition.type == ConditionType.SERVICES_READY and condition.status == "False")
+        or (condition.type == ConditionType.EVICTION_PROTECTED and condition.status == "False")
     ]
 
 

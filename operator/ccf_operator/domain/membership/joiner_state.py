@@ -22,7 +22,7 @@ from ccf_operator.domain.membership.joiner_planning import (
 )
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
-from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
+from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
 from ccf_operator.domain.nodes.pod_progress import (
     UNTIL_IT_RUNS,
     describe_state,
@@ -39,6 +39,7 @@ from ccf_operator.domain.nodes.termination import (
 )
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.placement.arrivals import has_placement_failed
+from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 ORPHANED_AFTER = timedelta(seconds=30)
@@ -78,6 +79,8 @@ class JoinerState(Enum):
     """The pod was rejected or evicted, the joiner does not respond, and the kubelet has reported no termination."""
     WRONG_SUFFIX = auto()
     """The joiner waits for a DNS record under a suffix that the spec no longer has. The record may never appear."""
+    WRONG_SIDECAR = auto()
+    """A rollout waits for the joiner's Pending pod, and the spec has changed. Its sidecar may never start."""
     OUTDATED = auto()
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
@@ -138,6 +141,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.POD_GONE: Consequence(StopReason.POD_GONE, "The pod was removed before the operator saw it terminate."),
     JoinerState.POD_OVER: Consequence(StopReason.POD_OVER, "{why}"),
     JoinerState.WRONG_SUFFIX: Consequence(StopReason.NOT_NEEDED),
+    JoinerState.WRONG_SIDECAR: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
     JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
@@ -179,6 +183,8 @@ def judge_joiner(
             return hopeless
         if _awaits_wrong_suffix(context, record):
             return JoinerState.WRONG_SUFFIX, ""
+        if _awaits_wrong_sidecar(context, record):
+            return JoinerState.WRONG_SIDECAR, ""
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
     elif _has_target_ended(context.status, record):
@@ -201,6 +207,13 @@ def judge_joiner(
 def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:
     is_waiting = awaits_record_since(record) is not None
     return is_waiting and record.dns_suffix not in (context.spec.dns_suffix, context.node_spec.dns_suffix)
+
+
+def _awaits_wrong_sidecar(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a joiner's Pending pod is outdated. A joiner that the members may be trusting does not count."""
+    before = context.observation.status.rollout
+    is_held = before is not None and record.node_id in before.waiting and runs_in_pending_pod(context, record)
+    return is_held and not matches_wanted_spec(context, record)
 
 
 def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:

@@ -33,13 +33,13 @@ def _differs_from_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
             return record.name in context.observation.config_maps
         return pod.images.get(CCF, spec.image) != spec.image
     return (
-        not _matches_wanted_spec(context, record)
+        not matches_wanted_spec(context, record)
         or _wants_another_claim(context, record)
         or _belongs_to_another_node(context.observation, record, pod)
     )
 
 
-def _matches_wanted_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def matches_wanted_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a node was planned from a spec that new nodes may still use.
 
     That is `context.node_spec`, which may contain a fallback revision. The user's own spec also counts, because a

@@ -102,6 +102,11 @@ def _waiting(container: ContainerView) -> PodState | None:
     return PodState.PULLING if container.waiting_reason in _PULLING else PodState.CREATING
 
 
+def has_start_error(pod: PodView) -> bool:
+    """Return whether the kubelet reports that it cannot start one of a pod's containers."""
+    return any(map(_waiting, pod.every_container.values()))
+
+
 def awaits_ccf_image(pod: PodView | None) -> bool:
     """Return whether the kubelet reports that it cannot pull the image of the `ccf` container."""
     return pod is not None and pod.ccf.waiting_reason in _PULLING

@@ -11,8 +11,12 @@ from collections.abc import Iterator
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, LabelPod, StopSidecars
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
-from ccf_operator.domain.observation import FINAL_PHASES, Observation
+from ccf_operator.domain.observation import FINAL_PHASES, Observation, PodView
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import labels
+from ccf_operator.model.text import printable_line
+
+_LONGEST_CAUSE = 400
 
 
 def services_ignore_readiness(observation: Observation) -> bool:
@@ -33,3 +37,15 @@ def sidecar_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         has_left = record.ended is not None or (record.stop is not None and pod.deleting)
         if ignores_readiness and has_left and labels.TRAFFIC in pod.labels:
             yield LabelPod(pod.name, pod.uid, ((labels.TRAFFIC, None),))
+
+
+def describe_idle_containers(pod: PodView) -> str:
+    """Describe the containers that have not started, including injected ones, and the sidecars that have exited."""
+    sentences = []
+    for name, view in pod.every_container.items():
+        if view.waiting_reason is not None:
+            cause = printable_line(view.waiting_message or view.waiting_reason, _LONGEST_CAUSE)
+            sentences.append(f"Container {name} is waiting: {cause}")
+        elif view.terminated is not None and name in pod.sidecars:
+            sentences.append(f"Container {name} exited with code {view.terminated.exit_code}.")
+    return join_sentences(*sentences)

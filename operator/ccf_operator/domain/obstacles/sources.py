@@ -145,6 +145,7 @@ def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 f"Pod {pod.name}",
                 _EQUIVALENT_REASONS.get(reason, reason),
                 f"Container {name} cannot start{detail}",
+                name if name in pod.sidecars else None,
             )
 
 

@@ -211,4 +211,5 @@ class Facts:
 
     @property
     def has_rollout_failed(self) -> bool:
-        return self.is_rolling_out and self.status.rollout is not None and self.status.rollout.failure is not None
+        rollout = self.status.rollout if self.is_rolling_out else None
+        return rollout is not None and (rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED)

@@ -52,6 +52,7 @@ from ccf_operator.domain.obstacles.services import (
 )
 from ccf_operator.domain.obstacles.tracking import shorten
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason, summarize_durability
+from ccf_operator.domain.presentation.eviction_summary import summarize_evictions
 from ccf_operator.domain.presentation.image_summary import oldest_version
 from ccf_operator.domain.presentation.message import (
     ConditionState,
@@ -80,6 +81,7 @@ from ccf_operator.domain.presentation.write_check_summary import (
     summarize_missing,
     summarize_unchecked,
 )
+from ccf_operator.domain.quorum.eviction_protection import EvictionRisk
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_ccf
@@ -122,6 +124,7 @@ class ConditionType(StrEnum):
     FAILURE_TOLERANT = "FailureTolerant"
     SEV_SNP_REPORTED = "SevSnpReported"
     DURABLE = "Durable"
+    EVICTION_PROTECTED = "EvictionProtected"
     SERVICES_READY = SERVICES_READY
     OPERATOR_MEMBER_USABLE = "OperatorMemberUsable"
 
@@ -260,6 +263,12 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         _code_list(*DurabilityReason),
     ),
     ConditionMeaning(
+        ConditionType.EVICTION_PROTECTED,
+        "A PodDisruptionBudget protects every serving pod. Otherwise, see the "
+        "[runbook](../runbooks/pods-unprotected.md). It does not affect `Ready`, kstatus or Argo CD health.",
+        _code_list("Protected", *EvictionRisk, "NotServing"),
+    ),
+    ConditionMeaning(
         ConditionType.SERVICES_READY,
         "All four Kubernetes Services are usable. Otherwise, see the [runbook](../runbooks/service-unavailable.md).",
         "`Usable`, `NotChecked`, or the reason of an obstacle",
@@ -296,6 +305,7 @@ def updated_conditions(context: ReadOnlyContext, deletion: Deletion | None) -> l
         ConditionType.FAILURE_TOLERANT: summarize_placement(context),
         ConditionType.SEV_SNP_REPORTED: summarize_platform(context),
         ConditionType.DURABLE: summarize_durability(context),
+        ConditionType.EVICTION_PROTECTED: summarize_evictions(context),
         ConditionType.SERVICES_READY: _services(context, problems),
     }
     found = [_condition(context.observation, kind, before.get(kind), state) for kind, state in states.items()]

@@ -579,6 +579,12 @@ _DEFAULT_ADVICE = {
     _NETWORK: Step("Check that NetworkPolicies, DNS and the pod network let the operator's pod reach {object}."),
 }
 
+_ABOUT_IMAGE = (
+    ObstacleReason.IMAGE_PULL_BACK_OFF,
+    ObstacleReason.ERR_IMAGE_NEVER_PULL,
+    ObstacleReason.INVALID_IMAGE_NAME,
+)
+
 _IF_UNKNOWN = {
     "webhook": "that the obstacle names",
     "image": "that the obstacle names",
@@ -594,6 +600,8 @@ _IF_UNKNOWN = {
 
 def step_for(obstacle: Obstacle, namespace: str) -> Step:
     """Return what to do about an obstacle."""
+    if obstacle.reason in _ABOUT_IMAGE and obstacle.culprit is not None:
+        return Step(f"Make the image of sidecar {obstacle.culprit} available, or correct spec.pods.sidecars.")
     template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
     values = _placeholder_values(obstacle, namespace)
     return Step(template.text.format(**values), template.command and template.command.format(**values).rstrip())

@@ -42,6 +42,7 @@ class Runbook(StrEnum):
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
+    PODS_UNPROTECTED = "pods-unprotected.md"
     NETWORK_BLOCKED = "network-blocked.md"
     NODES_NOT_STARTING = "nodes-not-starting.md"
     NODES_UNREACHABLE = "nodes-unreachable.md"
@@ -214,7 +215,8 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "The service is open, but the rollout has stopped because its new nodes fail. If a node terminates, its "
         "replacement uses the previous image.",
-        "Correct the spec, roll back with `kubectl ccf rollout abort`, or retry with `kubectl ccf rollout resume`.",
+        "Correct the spec, roll back with `kubectl ccf rollout abort`, or retry with `kubectl ccf rollout resume`. "
+        "If a sidecar cannot start, the rollout continues as soon as it does.",
         runbook=Runbook.NODES_NOT_STARTING,
     ),
     Meaning(

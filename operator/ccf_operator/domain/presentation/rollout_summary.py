@@ -51,8 +51,10 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
     rollout = context.status.rollout
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return None
-    if rollout.failure is not None or rollout.phase is RolloutPhase.STOPPED:
+    if rollout.failure is not None:
         return _advise_on_failure(context, rollout)
+    if rollout.phase is RolloutPhase.STOPPED:
+        return _advise_on_pending_pod(context, rollout)
     is_refused = awaits_permission(context.status.join_failures, context.spec) or awaits_host_data(context)
     if rollout.phase is RolloutPhase.WAITING and is_refused:
         if not awaits_host_data(context) and (advice := advise_on_refused_processor(context)) is not None:
@@ -94,6 +96,15 @@ def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     if value is None:
         return f"Propose and vote for {action}.", None
     return f"Propose and vote for {action}. The operator observed the value {value}.", allow(value)
+
+
+def _advise_on_pending_pod(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:
+    fix = "Provide the Secret or image that the container needs, or correct spec.pods.sidecars."
+    steps = [Step(f"{fix} The rollout then continues automatically.")]
+    has_previous = not rollout.rollback and not rollout.previous.is_same(rollout.to)
+    if has_previous and refused_return(context.status, rollout.previous.image) is None:
+        steps.append(Step("To roll back instead, run:", commands_for(context).plugin("rollout abort")))
+    return for_person(ActionKind.END_ROLLOUT, *steps, command=steps[-1].command)
 
 
 def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:

@@ -15,7 +15,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import current_configuration, voting_node_ids
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.eviction_protection import eviction_risk, has_recovery_role
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
 
@@ -29,18 +29,20 @@ def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]
     """
     least = min_available(context.status, evictable)
     if least is not None:
-        yield ApplyTrustedBudget(min_available=least + _counted_without_vote(context))
+        yield ApplyTrustedBudget(min_available=least + _counted_without_vote(context) + _is_winner_unprotected(context))
     yield ApplyRecoveryBudget() if _needs_recovery_budget(context) else RemoveRecoveryBudget()
 
 
 def _needs_recovery_budget(context: ReadOnlyContext) -> bool:
     """Return whether a recovery is in progress, or its winner has not moved to the other PodDisruptionBudget yet."""
     pods = (context.pod(record) for record in context.status.live_nodes() if record.stop is None)
-    return context.status.attempt is not None or any(pod is not None and _has_recovery_role(pod) for pod in pods)
+    return context.status.attempt is not None or any(pod is not None and has_recovery_role(pod) for pod in pods)
 
 
-def _has_recovery_role(pod: PodView) -> bool:
-    return pod.labels.get(labels.ROLE) in (labels.Role.CANDIDATE, labels.Role.WINNER)
+def _is_winner_unprotected(context: ReadOnlyContext) -> bool:
+    """Return whether a drain can evict the winner that `min_available` relies on."""
+    winner = _voting_winner(context.status)
+    return winner is not None and eviction_risk(context, winner) is not None
 
 
 def _counted_without_vote(context: ReadOnlyContext) -> int:
@@ -54,7 +56,7 @@ def _counted_without_vote(context: ReadOnlyContext) -> int:
     count = 0
     for record in status.nodes:
         pod = context.pod(record)
-        if pod is None or pod.deleting or pod.labels.get(labels.TRUSTED) != "true" or _has_recovery_role(pod):
+        if pod is None or pod.deleting or pod.labels.get(labels.TRUSTED) != "true" or has_recovery_role(pod):
             continue
         if record.node_id in voters:
             count += pod.ready and not _participates(status, record)
@@ -89,5 +91,11 @@ def min_available(status: NetworkStatus, evictable: int) -> int | None:
         least = max(len(voters) - evictable, majority(len(voters)))
     else:
         least = majority(len(voters))
+    return least - int(_voting_winner(status) is not None)
+
+
+def _voting_winner(status: NetworkStatus) -> NodeRecord | None:
+    attempt = status.attempt
     winner = status.node(attempt.winner.node) if attempt is not None and attempt.winner is not None else None
-    return least - int(winner is not None and winner.node_id in voters and _participates(status, winner))
+    votes = winner is not None and winner.node_id in voting_node_ids(status) and _participates(status, winner)
+    return winner if votes else None

@@ -5,8 +5,8 @@ annotation `safe-to-evict: "true"` lifts both rules, and also makes it ignore Po
 Kubernetes node. The drain itself uses the eviction API, which enforces them. The autoscaler taints the Kubernetes node
 first, retries evictions for two minutes, and then waits until its next try.
 
-A pod therefore has the annotation only while the operator can replace its node without the members. Candidates and
-joiners never get it, because no PodDisruptionBudget protects a pod while its init container runs.
+A pod therefore has the annotation only while the operator can replace its node without the members. Candidates,
+joiners and other pods that a PodDisruptionBudget may not protect never get it.
 
 The annotation leads to the replacement of healthy nodes, so it follows `spec.rollout.rebalance`. Otherwise an operator
 upgrade would let the autoscaler move the nodes of existing networks.
@@ -21,6 +21,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotatePod
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.eviction_protection import eviction_risk
 from ccf_operator.domain.rollout.drained_machines import is_replacement_possible
 from ccf_operator.domain.rollout.rebalancing import are_moves_automatic
 from ccf_operator.model import labels
@@ -34,7 +35,8 @@ def autoscaler_changes(context: ReadOnlyContext) -> Iterator[AnnotatePod]:
         pod = context.pod(record)
         if pod is None or pod.deleting:
             continue
-        if changes := _changes(pod, "true" if record.node_id in movable else None):
+        is_movable = record.node_id in movable and eviction_risk(context, record) is None
+        if changes := _changes(pod, "true" if is_movable else None):
             yield AnnotatePod(pod=pod.name, uid=pod.uid, annotations=changes)
 
 

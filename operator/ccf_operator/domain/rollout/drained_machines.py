@@ -8,7 +8,7 @@ replaced the affected one.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import datetime, timedelta
+from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.spec import Evictions
@@ -20,6 +20,7 @@ from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import MachineView, PodView
+from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.refused_secrets import refused_for_nodes
 from ccf_operator.domain.rollout.failures import describe_failure_to_join, has_way_back
@@ -114,14 +115,15 @@ def _is_replacement_expected(context: ReadOnlyContext) -> bool:
             return False
     elif failures is not None and failures.count >= TRIES:
         return False
-    return not any(_has_timed_out(record, context.now) for record in _joiners_in_progress(context.status))
+    return not any(_has_timed_out(context, record) for record in _joiners_in_progress(context.status))
 
 
-def _has_timed_out(record: NodeRecord, now: datetime) -> bool:
+def _has_timed_out(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a new node has waited too long to start, to register with the primary or for its DNS record."""
     running_since = record.unregistered_since or awaits_record_since(record)
-    since = record.state_since if record.state in _WAITING_STATES else running_since
-    return since is not None and now - since >= REPLACEMENT_TIMEOUT
+    is_starting = record.state in _WAITING_STATES or runs_in_pending_pod(context, record)
+    since = record.state_since if is_starting else running_since
+    return since is not None and context.now - since >= REPLACEMENT_TIMEOUT
 
 
 def _unplaced_joiner(context: ReadOnlyContext) -> PodView | None:

@@ -39,6 +39,7 @@ from ccf_operator.domain.rollout.failures import (
     has_way_back,
 )
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
+from ccf_operator.domain.rollout.pending_pods import describe_hold, is_expendable, pending_surge_node
 from ccf_operator.domain.rollout.revisions import (
     is_to_be_rolled_back,
     nodes_to_replace,
@@ -63,7 +64,8 @@ class RolloutPlan:
     `surge` is the number of nodes allowed above `spec.nodes`. `unwanted` holds the CCF IDs of the trusted nodes to
     remove first. `in_progress` is whether nodes remain to be replaced. `replacement` holds the nodes to replace now,
     and is empty while the rollout is paused or stopped. `unhealthy` names the nodes that are replaced because they are
-    unhealthy. `outgoing` tells placement which nodes will leave.
+    unhealthy. `outgoing` tells placement which nodes will leave. `held_by` is the new node whose Pending pod keeps it
+    from replacing any node.
     """
 
     surge: int = 0
@@ -72,6 +74,7 @@ class RolloutPlan:
     replacement: Replacement = field(default_factory=Replacement)
     unhealthy: frozenset[str] = frozenset()
     outgoing: Outgoing = field(default_factory=Outgoing)
+    held_by: NodeRecord | None = None
 
 
 @dataclass(frozen=True)
@@ -107,9 +110,11 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
     caught_up = _ids([r for r in context.status.live_nodes() if not _is_catching_up(context, r)])
     joined = frozenset(caught_up).difference(unverified)
     best = best_to_replace(context, trusted, outgoing)
-    next_ids = ids if best == outgoing.candidates else _ids([record for record in old if record.name in best])
-    replacement = Replacement(next_ids, joined, _joins_through(context.status.nodes))
-    return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing)
+    leaving = old if best == outgoing.candidates else [record for record in old if record.name in best]
+    if (pending := pending_surge_node(context, trusted, old)) is not None:
+        leaving = [record for record in leaving if is_expendable(context, record)]
+    replacement = Replacement(_ids(leaving), joined, _joins_through(context.status.nodes))
+    return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing, None if leaving else pending)
 
 
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
@@ -158,6 +163,8 @@ def rollout_with_progress(
         return context.status.rollout
     rollout = context.status.rollout.model_copy()
     rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
+    if plan.held_by is not None and not changes.trust:
+        rollout.phase, rollout.message = describe_hold(context, plan.held_by)
     rollout.remove = list(changes.replaced)
     rollout.waiting = [node for node in _ids(changes.waiting) if node not in _ids(changes.trust)]
     rollout.paused = rollout.phase in (RolloutPhase.PAUSED, RolloutPhase.STOPPED)

@@ -21,6 +21,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import proposed_by_operator_member
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.placement.departures import Outgoing
+from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, is_worth_replacing
@@ -105,7 +106,7 @@ def nodes_to_replace(
 
     A node whose removal the operator member has proposed stays first, so that the members' ballots are not lost.
     Unhealthy and disrupted nodes follow, because no other node can be spared until they are replaced. Nodes that block
-    a drain come next. The primary comes last, so that leadership changes only once.
+    a drain come next, and then nodes in Pending pods. The primary comes last, so that leadership changes only once.
     """
     trusted = observed.trusted
     disrupted = {
@@ -115,9 +116,8 @@ def nodes_to_replace(
         r for r in context.status.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))
     ]
 
-    return sorted(
-        found, key=lambda r: (_urgency(context, observed, r), r.name == observed.primary, r.planned_at, r.name)
-    )
+    found.sort(key=lambda r: (r.name == observed.primary, not runs_in_pending_pod(context, r), r.planned_at, r.name))
+    return sorted(found, key=lambda r: _urgency(context, observed, r))
 
 
 def _urgency(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> tuple[bool, bool, bool]:

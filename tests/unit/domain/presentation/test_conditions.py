@@ -45,6 +45,7 @@ def test_every_condition_has_a_reason_and_the_observed_generation() -> None:
         "VolumesExpanding",
         "VersionOutdated",
         "FailureTolerant",
+        "EvictionProtected",
         "SevSnpReported",
         "ServicesReady",
         "Durable",

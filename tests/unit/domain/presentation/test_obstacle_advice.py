@@ -10,7 +10,14 @@ from unit.domain.given import START
 
 
 def advice_for(source: ObstacleSource, reason: str, message: str, about: str = "Pod bank-3") -> str:
-    obstacle = Obstacle(source=source, object=about, reason=reason, message=message, culprit="m1", since=START)
+    obstacle = Obstacle(
+        source=source,
+        object=about,
+        reason=reason,
+        message=message,
+        culprit=None if reason == "ImagePullBackOff" else "m1",
+        since=START,
+    )
     return str(step_for(obstacle, "bank"))
 
 

@@ -56,6 +56,10 @@ def test_the_annotation_is_removed_while_a_node_would_not_be_replaced(why):
     assert changes(OURS, **why) == {"a": REMOVE}
 
 
+def test_the_annotation_is_removed_from_a_pending_pod():
+    assert changes({**OURS, "phase": "Pending"}) == {"a": REMOVE}
+
+
 def test_a_network_from_an_earlier_release_is_annotated_only_after_it_opts_in():
     assert changes({}, placement=PlacementStatus()) == {}
     assert changes({}, placement=PlacementStatus(request_pending=True)) == {}

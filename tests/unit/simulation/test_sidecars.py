@@ -1,0 +1,144 @@
+"""A sidecar that cannot start holds a rollout, but no recovery and no replacement of a failed node."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.rollout_status import RolloutPhase
+from unit.simulation.events import Event, apply_events, events
+from unit.simulation.governed import GovernedHistory, opened
+from unit.simulation.history import History
+from unit.simulation.platform_events import EXITED, MISSING_SECRET, SLOW_PULL, set_sidecar
+from unit.simulation.running_service import backups, primary, wait
+from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
+from unit.simulation.search import SEARCH
+from unit.simulation.test_drains import drain
+from unit.simulation.test_rollouts import lags, phase_of, recover_without_repairs, serves_for, serves_until_rolled_out
+
+
+def protection(history: History) -> str:
+    return next(condition.reason for condition in history.status.conditions if condition.type == "EvictionProtected")
+
+
+def with_typo(nodes: int = 3) -> GovernedHistory:
+    history = opened(nodes)
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    wait(history, 8)
+    return history
+
+
+@pytest.mark.parametrize("nodes", [1, 2, 3])
+def test_missing_secret_stops_the_rollout_before_a_node_is_trusted(nodes: int) -> None:
+    history = with_typo(nodes)
+    assert history.trusted() == opened(nodes).trusted()
+    assert (history.status.reason, protection(history)) == ("RolloutStopped", "Protected")
+
+
+def test_members_are_not_asked_to_trust_a_pending_pod(wording) -> None:
+    history = History()
+    history.run_to_completion()
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    wait(history, 8)
+    assert history.requires_action(ActionKind.END_ROLLOUT)
+    assert len(history.status.rollout.waiting) == 1
+    assert f"{history.status.rollout.message}\n{history.status.next_step}" == wording
+
+
+@pytest.mark.parametrize("sidecar", ["exporter", "agent", None], ids=["secret created", "corrected", "aborted"])
+def test_stopped_rollout_completes_after_the_fix(sidecar: str | None) -> None:
+    history = with_typo()
+    set_sidecar(history, sidecar)
+    serves_until_rolled_out(history)
+    wait(history)
+    assert [next(iter(pod.sidecars), None) for pod in history.processes()] == [sidecar] * 3
+    assert protection(history) == "Protected"
+
+
+def test_slow_sidecar_only_delays_the_rollout() -> None:
+    history = opened()
+    set_sidecar(history, "exporter", SLOW_PULL)
+    wait(history)
+    history.pass_time(7200)
+    wait(history)
+    assert phase_of(history) is RolloutPhase.STARTING_NODE
+    set_sidecar(history, "exporter")
+    serves_until_rolled_out(history)
+
+
+def test_no_old_node_is_removed_after_the_members_trust_the_pending_pod() -> None:
+    history = with_typo()
+    history.ccf.change_nodes(primary(history), history.trusted() | set(history.status.rollout.waiting))
+    wait(history)
+    assert len(history.trusted()) == 4
+    set_sidecar(history, "agent")
+    wait(history, 2)
+    assert protection(history) == "Protected", "the Pending pod leaves first"
+
+
+def test_failed_node_is_replaced_and_evictions_keep_the_quorum() -> None:
+    history = with_typo()
+    kill(history, backups(history)[0].pod)
+    wait(history, 12)
+    assert (history.status.ready_nodes, protection(history)) == ("3/3", "PodNotRunning")
+    assert sum(history.evict(record.name) for record in history.status.joined_nodes()) == 1
+    history.pass_time(1)
+    assert_writes_commit(history)
+
+
+def test_unhealthy_node_is_replaced_while_the_rollout_is_stopped() -> None:
+    history = with_typo()
+    slow = backups(history)[-1]
+    healthy = history.trusted() - {slow.node_id}
+    lags(history, slow.pod)
+    serves_for(history, minutes=15)
+    assert history.trusted() & opened().trusted() == healthy
+
+
+def test_drain_finishes_while_the_rollout_is_stopped() -> None:
+    history = with_typo()
+    drain(history, history.cluster.pods[backups(history)[0].pod].machine or "", least=2)
+
+
+def test_recovery_proceeds_and_a_rollout_corrects_its_pending_pods() -> None:
+    history = with_typo()
+    kill(history)
+    recover_without_repairs(history)
+    wait(history)
+    assert [pod.awaits_sidecar for pod in history.processes()] == [True] * 3
+    set_sidecar(history, "agent")
+    serves_until_rolled_out(history)
+    assert protection(history) == "Protected"
+
+
+def test_pending_pods_do_not_block_creation_scaling_or_their_own_replacement() -> None:
+    history = GovernedHistory(1)
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    history.settle()
+    history.open()
+    history.spec = history.spec.model_copy(update={"nodes": 3})
+    wait(history, 12)
+    history.roll_out(replace=names(history))
+    serves_until_rolled_out(history)
+    assert (history.status.ready_nodes, protection(history)) == ("3/3", "PodNotRunning")
+
+
+def test_exited_sidecars_are_reported_and_allow_no_eviction() -> None:
+    history = opened()
+    set_sidecar(history, "exporter", EXITED)
+    serves_until_rolled_out(history)
+    assert protection(history) == "PodNotReady"
+    assert not any(history.evict(record.name) for record in history.status.joined_nodes())
+
+
+@SEARCH
+@given(
+    sequence=events("sidecar", "passes", "time", "kill", "evict", "nodes", "new image", "accept", "shares", most=20),
+    nodes=st.sampled_from([1, 3, 4]),
+)
+def test_network_becomes_healthy_after_random_sidecar_faults(sequence: list[Event], nodes: int) -> None:
+    history = with_typo(nodes)
+    apply_events(history, sequence)
+    heal_and_assert_healthy(history)

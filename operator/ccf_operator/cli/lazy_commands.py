@@ -19,6 +19,12 @@ from ccf_operator.cli.examples import write_examples
 
 _MAY_BE_EMPTY = ("--command", "--data", "--header", "--reason")
 """These options carry content, and select nothing."""
+_UNSET_IF_EMPTY = (
+    *("--namespace", "--context", "--kubeconfig", "--operator-image", "--network"),
+    *("--endpoint", "--region", "--storage-account", "--secret", "--service-account", "--proxy", "--proxy-secret"),
+    *("--image", "--image-pull-secret", "--priority-class", "--pod-service-account"),
+)
+"""Scripts pass optional variables to these options, as they do to kubectl."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +48,7 @@ def _is_empty(value: object) -> bool:
 
 class _Command(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Refuse empty values, because an unset shell variable must not select a default target.
+        """Refuse most empty values, because an unset shell variable must not skip a check or select a proposal.
 
         Also supply an empty NETWORK if the command line has --url and one argument too few. The parser assigns
         arguments from left to right, so it cannot skip an optional first argument.
@@ -55,12 +61,17 @@ class _Command(TyperCommand):
             if not isinstance(values.get(arguments[-1].name or ""), str):
                 args = ["", *args]
                 values, _, _ = self.make_parser(ctx).parse_args(list(args))
+        unset = []
         for one in checked:
-            if one.opts[0] not in _MAY_BE_EMPTY and _is_empty(values.get(one.name or "")):
+            if one.opts[0] in _UNSET_IF_EMPTY and not one.required and values.get(one.name or "") == "":
+                unset.append(one)
+            elif one.opts[0] not in _MAY_BE_EMPTY and _is_empty(values.get(one.name or "")):
                 label = (one.metavar or one.opts[0]).strip("[].") if one in arguments else one.opts[0]
                 fix = "Specify a value. If it comes from a shell variable, check that the variable is set."
                 raise Failure(Exit.USAGE, f"The value of {label} is empty.", fix)
-        return super().parse_args(ctx, args)
+        remaining = super().parse_args(ctx, args)
+        ctx.params.update({option.name: option.default for option in unset})
+        return remaining
 
     def format_epilog(self, ctx: Any, formatter: Any) -> None:
         write_examples(ctx, formatter)

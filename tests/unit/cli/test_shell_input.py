@@ -1,4 +1,4 @@
-"""The plugin refuses the empty value of an unset shell variable, and reads files from pipes."""
+"""The plugin handles the empty value of an unset shell variable, and reads files from pipes."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ def empty_cluster(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("line", "label"),
     [
-        ("backup bank --to s3://kept --secret keys --endpoint ''", "--endpoint"),
-        ("backup bank --to s3://kept --secret keys --region=", "--region"),
-        ("recovery approve bank -n ''", "--namespace"),
+        ("restore bank -f bank.yaml --from pvc://kept --backup=", "--backup"),
+        ("vote bank '' yes", "PROPOSAL"),
+        ("open bank --known-txid ''", "--known-txid"),
         ("--context ' ' status bank", "--context"),
         ("constitution check a.js ''", "FILE"),
         ("status ''", "NETWORK"),
@@ -37,6 +37,27 @@ def empty_cluster(tmp_path, monkeypatch):
 def test_empty_value_is_refused(line, label, capsys):
     assert run(shlex.split(line)) == Exit.USAGE
     assert f"The value of {label} is empty." in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "option", ["--endpoint", "--region", "--storage-account", "--service-account", "--proxy", "--proxy-secret"]
+)
+def test_empty_storage_option_counts_as_omitted(option, capsys):
+    Path("bank.yaml").write_text("{kind: CCFNetwork, metadata: {name: bank}, spec: {}}")
+    line = shlex.split("restore bank -f bank.yaml --from s3://kept --secret keys --dry-run")
+    assert run(line) == Exit.DONE
+    expected = capsys.readouterr()
+    assert run([*line, option, ""]) == Exit.DONE
+    assert capsys.readouterr() == expected
+
+
+@pytest.mark.component
+@pytest.mark.parametrize("flags", ["-n ''", "--namespace=", "--context ''", "--kubeconfig ''"])
+def test_empty_cluster_flag_counts_as_omitted(flags, capsys):
+    assert run(["status", "missing"]) == Exit.NOT_FOUND
+    expected = capsys.readouterr()
+    assert run(shlex.split(f"{flags} status missing")) == Exit.NOT_FOUND
+    assert capsys.readouterr() == expected
 
 
 @pytest.mark.component

@@ -25,11 +25,24 @@ _WORDS = {"": None, ".nan": math.nan, ".NaN": math.nan, ".NAN": math.nan} | {
 _TYPES = {"bool": (bool,), "int": (int,), "float": (int, float), "null": (type(None),)}
 
 
-def load_all(text: str) -> list[Any]:
-    """Return the documents. Raises YAMLError, or ValueError or TypeError for what JSON cannot represent."""
+def load_all(text: str, *, prefer_strings: bool = False) -> list[Any]:
+    """Return the documents. Raises YAMLError, or ValueError or TypeError for what JSON cannot represent.
+
+    With `prefer_strings`, scalars that are strings for PyYAML, such as `y` and `1e3`, stay strings.
+    """
     events = yaml.parse(text, PARSER)
+    if prefer_strings:
+        events = map(_quote_string, events)
     documents = [_value(next(events), events, {}) for one in events if isinstance(one, yaml.DocumentStartEvent)]
     return list(json.loads(json.dumps(documents, allow_nan=False)))  # This also copies the values of aliases.
+
+
+def _quote_string(event: Any) -> Any:
+    if isinstance(event, yaml.ScalarEvent):
+        other_types = yaml.SafeLoader.yaml_implicit_resolvers.get(event.value[:1], ())
+        if not any(pattern.match(event.value) for _, pattern in other_types):
+            event.style = "'"
+    return event
 
 
 def _value(event: Any, events: Iterator[Any], anchors: dict[str, Any]) -> Any:

@@ -16,20 +16,41 @@ from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_b
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import kubectl_yaml, limits
 from ccf_operator.inputs.user_text import parse_json, pasted_text_fix
+from ccf_operator.model import labels
 
 _NOT_SPACE = re.compile(r"\S")
 
 
-def read_objects(file: Path) -> list[dict[str, Any]]:
+def read_objects(file: Path, *, lenient: bool = False) -> list[dict[str, Any]]:
     """Return the objects in a manifest, including the items of a List. They contain only JSON values.
 
-    Raises Failure if the file is invalid.
+    With `lenient`, values such as an unquoted `y` are strings if a CCFNetwork needs that. kubectl could not apply such
+    a file. Raises Failure if the file is invalid.
     """
     name = name_of(file)
     fix = "Check the path. For a directory, specify - and pipe in the output of 'kubectl kustomize DIRECTORY'"
     text = read_text(file, "the manifest", limits.MANIFEST, fix)
+    objects = _objects(text, name, prefer_strings=False)
+    return min(objects, _objects(text, name, prefer_strings=True), key=_count_errors) if lenient else objects
+
+
+def _count_errors(objects: list[dict[str, Any]]) -> int:
+    """Count the invalid values in the specs and labels of the CCFNetworks."""
+    count = 0
+    for network in (raw for raw in objects if raw.get("kind") == labels.KIND):
+        match network:
+            case {"metadata": {"labels": dict(given)}}:
+                count += sum(not isinstance(value, str) for value in given.values())
+        try:
+            CCFNetworkSpec.model_validate(without_nulls(network.get("spec")))
+        except ValidationError as error:
+            count += error.error_count()
+    return count
+
+
+def _objects(text: str, name: str, prefer_strings: bool) -> list[dict[str, Any]]:
     with refusing_bad_input():
-        documents = _documents(text, name)
+        documents = _documents(text, name, prefer_strings)
     objects = []
     for document in documents:
         if isinstance(document, dict) and not all(map(str.isascii, document)):  # for example, indented with U+00A0
@@ -60,13 +81,13 @@ def parse_spec(raw: Any, name: str, code: Exit, fix: str) -> CCFNetworkSpec:
         raise Failure(code, f"Cannot read {field} of CCFNetwork {name}: {problem}", fix) from error
 
 
-def _documents(text: str, name: str) -> list[Any]:
+def _documents(text: str, name: str, prefer_strings: bool) -> list[Any]:
     if text.lstrip().startswith("{"):
         with suppress(ValueError, RecursionError):  # YAML can start with a brace, too
             return _json_documents(text, name)
     try:
         _check_size(text, name)
-        return kubectl_yaml.load_all(text)
+        return kubectl_yaml.load_all(text, prefer_strings=prefer_strings)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         where = f" at line {mark.line + 1}, column {mark.column + 1}" if mark is not None else ""

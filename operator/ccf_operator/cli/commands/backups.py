@@ -232,7 +232,7 @@ def _new_network(name: str, manifest: Path) -> dict[str, Any]:
 
     Raises Failure unless the file contains exactly one CCFNetwork.
     """
-    found = [one for one in read_objects(manifest) if one.get("kind") == labels.KIND]
+    found = [one for one in read_objects(manifest, lenient=True) if one.get("kind") == labels.KIND]
     match found:
         case [{"metadata": dict(metadata), "spec": dict(spec)}]:
             kept = {"labels": metadata["labels"]} if "labels" in metadata else {}

@@ -108,7 +108,7 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
 def _from_manifest(file: Path, name: str | None) -> tuple[str, Any]:
     """Return the name and the raw spec of the selected network. Raises Failure unless exactly one matches."""
     source = name_of(file)
-    networks = parse_manifest(read_objects(file), source, "default", enforced=False).networks
+    networks = parse_manifest(read_objects(file, lenient=True), source, "default", enforced=False).networks
     matching = [one for one in networks if name in (None, one["metadata"]["name"])]
     if len(matching) == 1:
         return matching[0]["metadata"]["name"], matching[0].get("spec")

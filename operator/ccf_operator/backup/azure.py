@@ -87,9 +87,6 @@ def _account(location: Location, found: Credentials) -> str:
 def _endpoint(location: Location, found: Credentials, account: str) -> str:
     """Return the URL of the Blob service. It has no trailing slash, with which the library could not delete blobs."""
     default = f"https://{account}.blob.{found.suffix or 'core.windows.net'}"
-    if found.has_url and not (location.endpoint or found.endpoint or found.suffix):
-        problem = "The URL in the credentials Secret does not show where the account's Blob service is"
-        raise BadInput(problem, f"Set azure.endpoint (--endpoint in the plugin) to a URL such as {default}")
     endpoint = (location.endpoint or found.endpoint or default).rstrip("/")
     name = "azure.endpoint" if location.endpoint else "The endpoint in the credentials Secret"
     check_server_url(endpoint, name, f"https://{account}.blob.core.windows.net", f"/{account}")

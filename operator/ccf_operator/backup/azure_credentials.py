@@ -37,7 +37,7 @@ _ACCOUNT_URL = re.compile(
 class Credentials:
     """Exactly one of `key` and `sas`, with the account and the endpoint if the Secret names them.
 
-    `suffix` is the DNS suffix of the cloud. `has_url` is true even if no endpoint follows from the Secret's URL.
+    `suffix` is the DNS suffix of the cloud.
     """
 
     key: str | None = field(default=None, repr=False)
@@ -45,7 +45,6 @@ class Credentials:
     account: str | None = None
     endpoint: str | None = None
     suffix: str | None = None
-    has_url: bool = False
 
     @property
     def expires_at(self) -> datetime | None:
@@ -79,7 +78,6 @@ def read_credentials(directory: Path) -> Credentials:
         account=next(iter(accounts.values()), None),
         endpoint=next((one.endpoint for one in found.values() if one.endpoint), None),
         suffix=next((one.suffix for one in found.values() if one.suffix), None),
-        has_url=any(one.has_url for one in found.values()),
     )
 
 
@@ -101,9 +99,9 @@ def _parse(text: str, key: str) -> Credentials:
 def _from_url(url: str) -> Credentials:
     """Return the account and the primary Blob endpoint that a URL implies. A custom domain implies neither."""
     if (found := _ACCOUNT_URL.match(url.lower())) is None:
-        return Credentials(has_url=bool(url))
+        return Credentials()
     account, zone, suffix = found.groups("")
-    return Credentials(account=account, endpoint=f"https://{account}{zone}.blob.{suffix}", has_url=True)
+    return Credentials(account=account, endpoint=f"https://{account}{zone}.blob.{suffix}")
 
 
 def _parse_connection_string(text: str, key: str) -> Credentials:

@@ -87,6 +87,8 @@ def test_empty_and_repeated_azure_values_do_not_conflict(tmp_path):
             for host in ("bank.dfs", "Bank.Blob", "bank.privatelink.blob", "bank-secondary.blob")
         ),
         (None, {SAS_TOKEN: f"https://bank.z07.dfs.example:8443?{SAS}"}, "https://bank.z07.blob.example:8443"),
+        (None, {SAS_TOKEN: f"https://my-cdn.blob.test/backups?{SAS}"}, "https://bank.blob.core.windows.net"),
+        (None, {KEY: f"QueueEndpoint=https://q.test;AccountKey={ACCOUNT_KEY}"}, "https://bank.blob.core.windows.net"),
         (ENDPOINT, {SAS_TOKEN: f"https://custom.example/backups?{SAS}"}, ENDPOINT),
         ("http://127.0.0.1:1/bank/", {KEY: CONNECTION}, "http://127.0.0.1:1/bank"),
     ],
@@ -133,7 +135,6 @@ def refused_inputs():
             replace(AZURE, endpoint=None),
             {KEY: f"{CONNECTION};BlobEndpoint=https://127.0.0.1/?{SAS}"},
         ),
-        "azure: SAS URL on a custom domain": (replace(AZURE, endpoint=None), {KEY: f"https://my-cdn.blob.test?{SAS}"}),
         "azure: identity not injected": (replace(AZURE, workload_identity=True), {}),
         "azure: bad CA": (AZURE, {KEY: ACCOUNT_KEY, AUTHORITIES: "text"}),
         "gcs: empty Secret": (GCS, {}),

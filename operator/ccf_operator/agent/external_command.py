@@ -142,7 +142,11 @@ def _environment() -> dict[str, str]:
     has_configuration = bool(glob.glob(".*/", root_dir=home))
     if not os.access(home, os.W_OK) and not has_configuration:
         with suppress(OSError):  # many commands need no writable directory
+            original = Path(home).absolute()
             home = _temporary_home()
+            for entry in original.iterdir():  # such as .vault-token
+                with suppress(FileExistsError):
+                    Path(home, entry.name).symlink_to(entry)
     return environment | {"HOME": home}
 
 

@@ -93,6 +93,15 @@ def test_home_is_kept_if_it_is_writable_or_holds_configuration(tmp_path, monkeyp
     assert (asyncio.run(printing.run(b"")) == bytes(tmp_path)) == (writable or configured)
 
 
+def test_files_of_a_read_only_home_stay_readable(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    reading = command("cat ~/.vault-token")
+    monkeypatch.setattr(os, "access", lambda *_: False)  # permissions do not apply to root
+    for token in (b"first", b"renewed"):
+        Path(".vault-token").write_bytes(token)
+        assert asyncio.run(reading.run(b"")) == token
+
+
 def test_environment_is_inherited_without_the_packages_of_the_agent(monkeypatch):
     monkeypatch.setenv("PYTHONPATH", f"{SOURCE}:/hsm/lib")
     monkeypatch.setenv("VAULT_NAMESPACE", "bank")

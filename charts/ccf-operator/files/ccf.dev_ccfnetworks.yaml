@@ -2317,25 +2317,25 @@ spec:
                             description: CPU, such as `250m`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           memory:
                             description: Memory, such as `256Mi`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           ephemeral-storage:
                             description: Local disk space, such as `1Gi`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                       limits:
                         description: Maximum resources that a container can use.
@@ -2345,25 +2345,25 @@ spec:
                             description: CPU, such as `250m`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           memory:
                             description: Memory, such as `256Mi`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           ephemeral-storage:
                             description: Local disk space, such as `1Gi`.
                             maxLength: 32
                             x-kubernetes-int-or-string: true
+                            pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                     x-kubernetes-validations:
                     - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)
@@ -2541,25 +2541,25 @@ spec:
                                   description: CPU, such as `250m`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
                                   description: Memory, such as `256Mi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
                                   description: Local disk space, such as `1Gi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                             limits:
                               description: Maximum resources that a container can use.
@@ -2569,25 +2569,25 @@ spec:
                                   description: CPU, such as `250m`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
                                   description: Memory, such as `256Mi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
                                   description: Local disk space, such as `1Gi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
+                                  pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                      : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                           x-kubernetes-validations:
                           - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)
@@ -2709,9 +2709,9 @@ spec:
                               description: Size above which the kubelet evicts the pod.
                               maxLength: 32
                               x-kubernetes-int-or-string: true
+                              pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                               x-kubernetes-validations:
-                              - rule: 'type(self) == string ? self.matches(''^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$'')
-                                  : self >= 0'
+                              - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                 message: Use a quantity such as 500m, 2 or 256Mi.
                       required:
                       - name

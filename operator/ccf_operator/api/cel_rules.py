@@ -16,7 +16,6 @@ from ccf_operator.api import (
     exposure,
     pod_additions,
     pod_settings,
-    resources,
     spec,
 )
 from ccf_operator.api.backup_schedule import CRON_PATTERN
@@ -90,10 +89,8 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
     )
 
 
-_IS_AMOUNT = Rule(
-    f"type(self) == string ? self.matches('{resources.QUANTITY_PATTERN}') : self >= 0",
-    "Use a quantity such as 500m, 2 or 256Mi.",
-)
+_IS_AMOUNT = Rule("type(self) == string ? isQuantity(self) : self >= 0", "Use a quantity such as 500m, 2 or 256Mi.")
+"""Adds a readable message to the field's `pattern`, and checks integers."""
 
 
 def _request_within_limit(field: str, name: str) -> Rule:

@@ -233,7 +233,12 @@ def _structural(node: Schema, definitions: Schema, path: str, places: Mapping[st
             schema["additionalProperties"] = _structural(values, definitions, f"{path}[]", places)
         else:
             schema["x-kubernetes-preserve-unknown-fields"] = True
-    rules = [matching(node["pattern"])] if "pattern" in node else []
+    rules: list[Rule] = []
+    if "pattern" in node and node.get("x-kubernetes-int-or-string"):
+        # Before 1.34, Kubernetes ignores the maxLength of such a field, so a rule would exceed the CEL cost budget.
+        schema["pattern"] = node["pattern"]
+    elif "pattern" in node:
+        rules.append(matching(node["pattern"]))
     rules += places.get(path, ())
     if rules:
         schema["x-kubernetes-validations"] = [rule.to_schema() for rule in rules]

@@ -11,7 +11,7 @@ from ccf_operator.api.base import ApiModel
 QUANTITY_PATTERN = r"^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$"
 
 _Quantity = Annotated[int, Field(ge=0)] | Annotated[str, StringConstraints(pattern=QUANTITY_PATTERN)]
-Amount = Annotated[_Quantity | None, Field(json_schema_extra={"maxLength": 32})]
+Amount = Annotated[_Quantity | None, Field(json_schema_extra={"maxLength": 32, "pattern": QUANTITY_PATTERN})]
 
 
 class ResourceAmounts(ApiModel):

@@ -128,7 +128,8 @@ def read(file: Path, option: str, limit: limits.Limit = limits.KEY_FILE) -> byte
     except limits.LimitExceeded as error:
         raise too_large(error) from None
     except OSError as error:
-        # The path is not shown if it could be the content of a key, which was passed by mistake.
-        shown = f" ({file})" if len(str(file)) <= 200 and "-----" not in str(file) else ""
+        if "-----" in str(file):
+            raise Unavailable(f"{option} is PEM text instead of a path", "Name a file that contains it") from None
+        shown = f" ({file})" if len(str(file)) <= 200 else ""  # A long value could be a key in base64.
         problem = f"Cannot read {option}{shown}: {error.strerror}"
         raise Unavailable(problem, "Check the path and its permissions") from None

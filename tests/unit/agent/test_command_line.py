@@ -70,6 +70,7 @@ BAD_OPTIONS = [
     ("--key", "--key=other.pem"),
     ("--key", "--key=/dev/zero"),
     ("--key", f"--key={MEMBER.key_pem}"),
+    ("--key", f"--key={MEMBER.key_pem.replace('/', '+')}"),  # Without a slash, it is too long for a file name.
     ("--key", "--sign-command=no-such-signer"),
     ("--no-share",),
     ("--no-share", "--enc-key=key.pem"),

@@ -27,9 +27,11 @@ SELECTION_slow := not quick$(if $(SLICE),, and not extended)
 SELECTION_extended := extended
 SELECTION = $(SELECTION_$(SUITE))
 SELECTION_OR_DEFAULT = $(or $(SELECTION),$(if $(SLICE),,not extended))
-PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml
-# A test that hangs prints its stack and fails, so that later levels still run. The limit allows for building Kubernetes.
-DEADLINE = -o faulthandler_timeout=$(or $(TEST_SECONDS),2400) -o faulthandler_exit_on_timeout=true
+# TEST_SECONDS=n replaces the time limit that pyproject.toml sets for each test.
+PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml $(if $(TEST_SECONDS),-o faulthandler_timeout=$(TEST_SECONDS))
+# The simulation can run at the lowest priority, and a scenario can wait for others.
+simulation e2e: TEST_SECONDS = 2400
+soak e2e-gitops: TEST_SECONDS = 43200
 # Tests start Python hundreds of times. Without the bytecode cache, each start would recompile the project.
 unexport PYTHONDONTWRITEBYTECODE
 # Tests also start kubectl and helm hundreds of times. Less garbage collection makes each start faster.
@@ -117,9 +119,9 @@ fuzz: $(STAMP) ## Fuzz the parsers with atheris (not in CI). TARGET=ledger selec
 	done
 
 contract: $(STAMP) ## Compare the simulator with recordings and ledgers of real CCF nodes
-	$(PYTEST) $(DEADLINE) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)" $(SLICING)
+	$(PYTEST) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)" $(SLICING)
 
-INTEGRATION = $(PYTEST) $(DEADLINE) --numprocesses=auto --dist=worksteal tests/integration
+INTEGRATION = $(PYTEST) --numprocesses=auto --dist=worksteal tests/integration
 
 integration: $(STAMP) ## Test the operator against real API servers, one per CPU. CCF_VERSION=6.0.28 selects the simulated version
 	$(INTEGRATION) -m "$(SELECTION_OR_DEFAULT)" $(SLICING)
@@ -171,7 +173,7 @@ demo: $(STAMP) ## Watch a network lose quorum, and member agents reopen it. Uses
 demo-clean: $(STAMP) ## Remove what the demo created, but not the cluster. Selects the cluster as `make demo` does
 	$(BIN)/python -m e2e.demo clean
 
-cluster: ## Start the local test cluster and leave it running
+cluster: ## Start the local test cluster and leave it running. KUBERNETES_VERSION=1.29 selects its version, also for tests
 	e2e/cluster/cluster up
 
 cluster-down: ## Remove the local test cluster completely

@@ -55,7 +55,8 @@ class Daemon:
         words = shlex.join(str(word) for word in command)
         with self.log.open("ab") as log:
             process = subprocess.Popen(
-                ["sh", "-c", f"{cgroups.enter_command(group)}; exec {words}"],
+                # Containers would inherit the signals that `nohup` ignores.
+                ["env", "--default-signal", "sh", "-c", f"{cgroups.enter_command(group)}; exec {words}"],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

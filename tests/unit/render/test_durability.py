@@ -96,6 +96,7 @@ def test_the_confidential_shell_passes_on_signals_and_syncs_after_ccf_exits(tmp_
     wanted = order("Periodic", confidential=confidential(), command=["/bin/sh", "-c", ccf])
     command = [part.replace("/work", str(tmp_path)) for part in pod(wanted)["spec"]["containers"][0]["command"]]
     environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
+    command = ["env", "--default-signal", *command]  # A shell cannot trap a signal that `nohup` ignores.
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as shell:
         pid = next(int(line) for line in shell.stdout if line.strip().isdigit())
         assert shell.stdout.readline() == "sync -f /ledger/current\n"

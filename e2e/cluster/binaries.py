@@ -10,6 +10,7 @@ import fcntl
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -24,7 +25,7 @@ from e2e.cluster.commands import run
 from e2e.cluster.layout import SOURCE, cache_directory
 from e2e.cluster.say import ClusterError, say
 
-KUBERNETES_VERSION = "v1.34.4"
+_COMPILED_VERSION = "v1.34.4"
 _VERSION_PACKAGE = "k8s.io/component-base/version"
 _PROGRESS_INTERVAL = 15.0
 
@@ -67,7 +68,7 @@ class Module:
         return Path(json.loads(found)["Dir"])
 
 
-_MAJOR, _MINOR = KUBERNETES_VERSION.removeprefix("v").split(".")[:2]
+_MAJOR, _MINOR = _COMPILED_VERSION.removeprefix("v").split(".")[:2]
 MODULES = (
     Module(
         "kubernetes",
@@ -86,7 +87,7 @@ MODULES = (
             },
         },
         {
-            f"{_VERSION_PACKAGE}.gitVersion": KUBERNETES_VERSION,
+            f"{_VERSION_PACKAGE}.gitVersion": _COMPILED_VERSION,
             f"{_VERSION_PACKAGE}.gitMajor": _MAJOR,
             f"{_VERSION_PACKAGE}.gitMinor": _MINOR,
         },
@@ -120,34 +121,72 @@ def ensure_binaries(modules: Sequence[Module] = MODULES) -> Path:
         if shutil.which("go") is None:
             raise ClusterError("Go is not installed: the cluster's programs are built from Go modules")
         say(f"preparing {', '.join(one.name for one in modules)}: this takes minutes, and the result is cached")
-        for interrupted in directory.parent.glob("partial-*"):
-            shutil.rmtree(interrupted)
-        partial = Path(tempfile.mkdtemp(prefix="partial-", dir=directory.parent))
-        try:
+        with _completed_as(directory) as partial:
             for module in modules:
                 installed = _install(module, partial)
                 if missing := {name: package for name, package in module.programs.items() if name not in installed}:
                     _build(replace(module, programs=missing), partial)
-            partial.chmod(0o755)
-            partial.rename(directory)
-        finally:
-            shutil.rmtree(partial, ignore_errors=True)
     return directory
+
+
+def cluster_binaries(version: str | None = None) -> Path:
+    """Return the directory of the cluster's programs for a Kubernetes version, by default `KUBERNETES_VERSION`.
+
+    Other versions than the default one come only from conda-forge. All versions share etcd, CoreDNS and Helm.
+    """
+    version = (version or os.environ.get("KUBERNETES_VERSION", "")).removeprefix("v")
+    if version in ("", f"{_MAJOR}.{_MINOR}"):
+        return ensure_binaries()
+    if not re.fullmatch(r"1\.\d+(\.\d+)?", version):
+        raise ClusterError(f"KUBERNETES_VERSION={version} is not a version such as 1.29 or 1.29.4")
+    default = ensure_binaries()
+    directory = default.with_name(f"{default.name}-{version}")
+    if directory.is_dir():
+        return directory
+    if shutil.which("micromamba") is None:
+        raise ClusterError(f"Kubernetes {version} comes from conda-forge: install micromamba")
+    packages = tuple(f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
+    with _locked(directory.parent / "lock"):
+        if not directory.is_dir():
+            with _completed_as(directory) as partial:
+                _install_from_conda(replace(MODULES[0], conda_packages=packages), partial)
+                for program in default.iterdir():
+                    if not program.name.startswith("kube"):
+                        (partial / program.name).hardlink_to(program)
+    return directory
+
+
+@contextmanager
+def _completed_as(directory: Path) -> Iterator[Path]:
+    """Yield an empty directory, and rename it to `directory` if the block succeeds. The caller holds the lock."""
+    for interrupted in directory.parent.glob("partial-*"):
+        shutil.rmtree(interrupted)
+    partial = Path(tempfile.mkdtemp(prefix="partial-", dir=directory.parent))
+    try:
+        yield partial
+        partial.chmod(0o755)
+        partial.rename(directory)
+    finally:
+        shutil.rmtree(partial, ignore_errors=True)
 
 
 def _install(module: Module, into: Path) -> set[str]:
     """Install a module's programs from conda-forge. Return their names, or an empty set if that is not possible."""
     if not module.conda_packages or shutil.which("micromamba") is None:
         return set()
+    try:
+        return _install_from_conda(module, into)
+    except ClusterError as error:
+        say(f"{module.name}: it is compiled instead, as {error}")
+        return set()
+
+
+def _install_from_conda(module: Module, into: Path) -> set[str]:
     say(f"{module.name}: installing {', '.join(module.conda_packages)} from conda-forge")
     with tempfile.TemporaryDirectory(dir=into) as root:
         prefix = Path(root) / "environment"
         create = ["micromamba", "create", "--yes", "--quiet", f"--root-prefix={root}", f"--prefix={prefix}"]
-        try:
-            run([*create, "--override-channels", "--channel=conda-forge", *module.conda_packages])
-        except ClusterError as error:
-            say(f"{module.name}: it is compiled instead, as {error}")
-            return set()
+        run([*create, "--override-channels", "--channel=conda-forge", *module.conda_packages])
         found = {name for name in module.programs if (prefix / "bin" / name).is_file()}
         for name in found:
             shutil.copy(prefix / "bin" / name, into / name)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, volumes
 from e2e.cluster.api import administrator
-from e2e.cluster.binaries import ensure_binaries
+from e2e.cluster.binaries import cluster_binaries
 from e2e.cluster.layout import EXT4_STORAGE_CLASS
 from e2e.cluster.say import ClusterError, say
 
@@ -31,7 +31,7 @@ def main(arguments: Sequence[str]) -> int:
 
 def _run_tool(tool: str, arguments: Sequence[str]) -> None:
     os.environ["KUBECONFIG"] = str(pki.administrator_kubeconfig())
-    os.execv(ensure_binaries() / tool, [tool, *arguments])
+    os.execv(cluster_binaries() / tool, [tool, *arguments])
 
 
 def _run(parsed: argparse.Namespace) -> None:
@@ -45,7 +45,7 @@ def _run(parsed: argparse.Namespace) -> None:
         case "kubeconfig":
             print(pki.administrator_kubeconfig())
         case "binaries":
-            print(ensure_binaries())
+            print(cluster_binaries())
         case "image":
             _image(parsed)
         case "machine":

@@ -167,6 +167,7 @@ def _write_proxy_config() -> Path:
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
         "mode": "nftables",
+        "featureGates": {"NFTablesProxyMode": True},  # It is off by default before Kubernetes 1.31.
         "bindAddress": "0.0.0.0",
         "healthzBindAddress": "127.0.0.1:10256",
         "metricsBindAddress": "127.0.0.1:10249",

@@ -12,7 +12,7 @@ from e2e.cluster.api import Api, wait_until
 from e2e.cluster.binaries import Module, ensure_binaries
 from e2e.cluster.commands import attempt, inside, run
 from e2e.cluster.daemons import Daemon
-from e2e.cluster.layout import CGROUP, machines, state_directory
+from e2e.cluster.layout import CGROUP, machines, running_binaries, state_directory
 
 DRIVER = "directories.e2e.ccf.dev"
 CLASS = "csi"
@@ -64,7 +64,7 @@ def start(api: Api, programs: Path) -> None:
 def _create_objects(api: Api) -> None:
     client = _MODULE.source_of(f"{_SNAPSHOTTER}/client/v8")
     definitions = f"--kustomize={client}/config/crd"
-    kubectl = [str(ensure_binaries() / "kubectl"), f"--kubeconfig={pki.administrator_kubeconfig()}"]
+    kubectl = [str(running_binaries() / "kubectl"), f"--kubeconfig={pki.administrator_kubeconfig()}"]
     run([*kubectl, "apply", "--server-side", definitions])
     snapshots, metadata = "snapshot.storage.k8s.io/v1", {"name": CLASS}
     classes = f"/apis/{snapshots}/volumesnapshotclasses"

@@ -46,6 +46,11 @@ def state_directory() -> Path:
     return Path(os.environ.get("CCF_OPERATOR_STATE", "/var/lib/ccf-operator-e2e"))
 
 
+def running_binaries() -> Path:
+    """Return the link to the programs that the cluster was started with, so that a restart keeps its version."""
+    return state_directory() / "binaries"
+
+
 def cache_directory() -> Path:
     """Binaries and images, keyed by content; survives `down`."""
     configured = os.environ.get("CCF_OPERATOR_CACHE")

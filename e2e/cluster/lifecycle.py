@@ -25,10 +25,10 @@ from e2e.cluster import (
     volumes,
 )
 from e2e.cluster.api import Api, Object, administrator, wait_until
-from e2e.cluster.binaries import ensure_binaries
+from e2e.cluster.binaries import cluster_binaries
 from e2e.cluster.commands import attempt
 from e2e.cluster.files import put
-from e2e.cluster.layout import CGROUP, Machine, machines, state_directory
+from e2e.cluster.layout import CGROUP, Machine, machines, running_binaries, state_directory
 from e2e.cluster.say import ClusterError, say
 
 _MARKER = "ccf-operator-e2e.txt"
@@ -43,12 +43,15 @@ def one_at_a_time() -> Iterator[None]:
 
 
 def up() -> None:
-    """Start or repair the cluster until all its Kubernetes nodes are ready, regardless of its previous state."""
+    """Start or repair the cluster until all its Kubernetes nodes are ready, regardless of its previous state.
+
+    A cluster that runs another version of Kubernetes is replaced.
+    """
     _require_root()
     debian.ensure_packages()
-    binaries = ensure_binaries()
+    binaries = cluster_binaries()
     with one_at_a_time():
-        if _control_plane_runs():
+        if _control_plane_runs() and running_binaries().resolve() == binaries.resolve():
             _repair(binaries)
         else:
             if state_directory().exists() or network.exists() or cgroups.exists():
@@ -72,7 +75,8 @@ def down() -> None:
 
 def start_machines(chosen: Sequence[Machine]) -> None:
     """Boot these Kubernetes nodes concurrently, with their volumes and images, and wait until they are ready."""
-    binaries, api = ensure_binaries(), administrator()
+    binaries = running_binaries().readlink()
+    api = administrator()
 
     def start(one: Machine) -> None:
         _power_on(one, binaries)
@@ -85,7 +89,7 @@ def start_machines(chosen: Sequence[Machine]) -> None:
 def restart_kubelet(one: Machine) -> None:
     """Restart a kubelet, which then repeats the admission of every pod. Containers keep running meanwhile."""
     machine.stop_kubelet(one)
-    machine.start_kubelet(one, ensure_binaries())
+    machine.start_kubelet(one, running_binaries().readlink())
     wait_until(lambda: _is_ready(administrator(), one), f"readiness of {one.name}", 60)
 
 
@@ -93,7 +97,7 @@ def save_objects(name: str) -> None:
     """Save a named backup of etcd. The API server is unavailable for a few seconds."""
     control_plane.stop_api_server()
     etcd_backups.save(name)
-    control_plane.start_api_server(ensure_binaries())
+    control_plane.start_api_server(running_binaries().readlink())
     _wait_for_api_server(administrator())
 
 
@@ -103,7 +107,7 @@ def restore_objects(name: str) -> None:
     Containers keep running until their kubelets receive the restored list of pods.
     """
     etcd_backups.require(name)
-    binaries = ensure_binaries()
+    binaries = running_binaries().readlink()
     control_plane.stop_controllers()
     running = [one for one in machines() if machine.kubelet(one).pid is not None]
     for one in running:
@@ -151,6 +155,7 @@ def _control_plane_runs() -> bool:
 def _start(binaries: Path) -> None:
     say("starting the control plane")
     _claim_state_directory()
+    running_binaries().symlink_to(binaries.absolute())
     pki.make_all()
     pki.write_kubeconfig(pki.ADMINISTRATOR, pki.administrator_kubeconfig())
     network.create()

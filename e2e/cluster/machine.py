@@ -27,6 +27,8 @@ PAUSE_IMAGE = "docker.io/local/pause:1"
 
 # containerd, the CNI library and the kubelet hard-code these paths. Each node gets empty private ones at every boot.
 _PRIVATE_DIRECTORIES = ("/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers")
+# Before 1.30, this path is hard-coded too, and a kubelet deletes the logs of pods that it does not know.
+_POD_LOGS = "/var/log/pods"
 
 
 def containerd(machine: Machine) -> Daemon:
@@ -162,16 +164,18 @@ def _daemon_group(machine: Machine) -> str:
 
 
 def _boot_script(machine: Machine) -> str:
-    for path in _PRIVATE_DIRECTORIES:
+    logs = machine.directory / "pod-logs"
+    for path in (*_PRIVATE_DIRECTORIES, _POD_LOGS, logs):
         Path(path).mkdir(parents=True, exist_ok=True)
     mounts = " && ".join(f"mount -t tmpfs tmpfs {path}" for path in _PRIVATE_DIRECTORIES)
+    mounts += f" && mount --bind {logs} {_POD_LOGS}"
     # Mounts propagate only among this node's processes, and never to the host.
     return f"mount --make-rshared / && {mounts} && exec containerd --config {_write_containerd_config(machine)}"
 
 
 def remove_private_directories() -> None:
     """Remove the mount points that were created for the Kubernetes nodes, if they are empty."""
-    for path in _PRIVATE_DIRECTORIES:
+    for path in (*_PRIVATE_DIRECTORIES, _POD_LOGS):
         directory = Path(path)
         if directory.is_dir() and not any(directory.iterdir()):
             directory.rmdir()
@@ -269,7 +273,6 @@ def _write_kubelet_config(machine: Machine) -> Path:
         "resolvConf": "",
         "clusterDNS": [DNS_SERVICE_ADDRESS],
         "clusterDomain": CLUSTER_DOMAIN,
-        "podLogsDir": str(machine.directory / "pod-logs"),
         "volumePluginDir": str(machine.directory / "volume-plugins"),
         "makeIPTablesUtilChains": False,
         "maxPods": 80,

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
-import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -16,6 +16,7 @@ from e2e.harness.environment import Environment, install, install_checkout, simu
 from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network, Setting
 from pages import ROOT, Reading
+from released_checkouts import latest_release_for, unpack
 from terminal import Terminal
 
 NewNetwork = Callable[..., Network]
@@ -23,22 +24,15 @@ NewNetwork = Callable[..., Network]
 OLD_RELEASE_SPEC: dict[str, Any] = {"certificates": {}}
 """Replaces the curve that scenarios choose, because the CRDs of the older releases have no such field."""
 
-LATEST_RELEASE = "3a9ebfb9"
-
-UPGRADE_PAGES = {"7e05a18": "how-to/back-up-and-upgrade.md", "b6311d00": "how-to/upgrade-the-operator.md"}
+UPGRADE_PAGES = {
+    "7e05a18": "how-to/back-up-and-upgrade.md",
+    "b6311d00": "how-to/upgrade-the-operator.md",
+    "3a9ebfb9": "operate/upgrade-the-operator.md",
+}
 """The older releases, and the page on which each documents the upgrade of the operator."""
 
 OLD_RELEASE_CCF = "7.0.0-dev5"
 """A CCF release that every released operator supports."""
-
-
-def unpack(release: str, directory: Path) -> Path:
-    """Return a checkout of a released commit. Skip the test if the repository lacks the commit."""
-    archive = subprocess.run(["git", "archive", f"--prefix={release}/", release], cwd=ROOT, capture_output=True)
-    if archive.returncode != 0:
-        pytest.skip(f"this checkout lacks commit {release}: fetch its history")
-    subprocess.run(["tar", "--extract"], cwd=directory, input=archive.stdout, check=True)
-    return directory / release
 
 
 @pytest.fixture
@@ -57,7 +51,9 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
 ) -> None:
     page = Reading("operate/upgrade-the-operator.md", __file__)
     named = os.environ.get("EARLIER_OPERATOR")
-    checkout, spec = (Path(named), OLD_RELEASE_SPEC) if named else (unpack(LATEST_RELEASE, tmp_path), {})
+    version = json.loads(environment.setting.kubectl.run("get", "--raw=/version"))["gitVersion"]
+    checkout = Path(named) if named else unpack(latest_release_for(int(version.split(".")[1])), tmp_path)
+    spec = OLD_RELEASE_SPEC if named else {}
     bank, recovering = network(spec=spec), network(name="mill", nodes=1, spec=spec)
     try:
         install_checkout(environment, checkout)

@@ -121,7 +121,10 @@ class ControlPlane:
         """Apply CRDs, and wait until kubectl can use them. `kubectl wait` fails on a CRD that has no conditions yet."""
         applied = self.kubectl("apply", "--server-side", "-f", str(source), "--output=name", stdin=stdin)
         assert applied.returncode == 0, applied.stderr
-        resources = ",".join(line.partition("/")[2] for line in applied.stdout.split())
+        self.wait_for_resources(",".join(line.partition("/")[2] for line in applied.stdout.split()))
+
+    def wait_for_resources(self, resources: str) -> None:
+        """Wait until kubectl can list these comma-separated resources."""
         deadline = time.monotonic() + _READY_SECONDS
         while (listed := self.kubectl("get", resources)).returncode != 0:
             assert time.monotonic() < deadline, listed.stderr

@@ -80,8 +80,12 @@ lint: $(STAMP) ## Check the code style and the import rules between layers
 	$(BIN)/ruff format --check .
 	$(BIN)/lint-imports
 
-types: $(STAMP) ## Type-check the source
+PLUGIN_SOURCE := operator/ccf_operator/cli operator/ccf_operator/constitution
+
+types: $(STAMP) ## Type-check the source, and the plugin also for Windows and macOS
 	$(BIN)/mypy operator/ccf_operator hack
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32 $(PLUGIN_SOURCE)
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(PLUGIN_SOURCE)
 
 # Tests of complete decisions drive the simulation's model through `unit.domain.world`.
 SIMULATED = tests/unit/simulation $(shell grep -rl --include='test_*.py' unit.domain.world tests/unit/domain)

@@ -12,7 +12,12 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from ccf_operator.cli import app, network
+from ccf_operator.cli import app
+
+try:
+    from ccf_operator.cli.cluster import network
+except ImportError:  # The module had another name before version 0.3.0.
+    from ccf_operator.cli import network
 
 
 def _problem_reading(status: dict[str, Any]) -> str | None:

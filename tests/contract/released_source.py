@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
 import pytest
+
+from released_checkouts import unpack
 
 REPOSITORY = Path(__file__).parents[2]
 RELEASES = sorted(path.name for path in (REPOSITORY / "tests/fixtures/releases").glob("*/"))
@@ -14,8 +15,4 @@ RELEASES = sorted(path.name for path in (REPOSITORY / "tests/fixtures/releases")
 @pytest.fixture(params=RELEASES)
 def release(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     """The directory with the source of a release."""
-    archive = subprocess.run(["git", "archive", request.param, "operator"], cwd=REPOSITORY, capture_output=True)
-    if archive.returncode != 0:
-        pytest.skip(f"this checkout lacks commit {request.param}: fetch its history")
-    subprocess.run(["tar", "--extract"], cwd=tmp_path, input=archive.stdout, check=True)
-    return tmp_path / "operator"
+    return unpack(request.param, tmp_path, "operator") / "operator"

@@ -139,8 +139,6 @@ class WrittenService:
         for number in range(count):
             self.write({"app.records": {b"key": b"%d" % number}})
 
-    business = write_transactions  # tests/fixtures/releases/generate.py calls this name in every release.
-
     def fill(self, size: int) -> None:
         """Write about `size` bytes of large transactions in committed files."""
         for _ in range(size // CHUNK):

@@ -12,6 +12,13 @@ FIXTURES = Path(__file__).parents[2] / "fixtures" / "releases"
 RELEASES = sorted(path.parent.name for path in FIXTURES.glob("*/values.yaml"))
 
 
+def releases_with(name: str) -> list[str]:
+    """Return the releases that have a fixture. An empty list would skip its tests silently."""
+    found = [release for release in RELEASES if (FIXTURES / release / name).exists()]
+    assert found, name
+    return found
+
+
 def read(release: str, name: str) -> Any:
     return json.loads((FIXTURES / release / name).read_bytes())
 

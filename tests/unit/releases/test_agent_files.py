@@ -23,8 +23,13 @@ def directory(release, tmp_path) -> StateDirectory:
 
 
 def test_the_state_loses_no_value(release, directory) -> None:
-    directory.save(directory.load_existing())
-    assert list(lost(read(release, "agent/state/state.json"), json.loads(directory.state_file.read_bytes()))) == []
+    stored = directory.load_existing()
+    files = [file for file in (directory.state_file, directory.times_file) if file.exists()]
+    for file in files:
+        file.unlink()
+    directory.save(stored)
+    for file in files:
+        assert list(lost(read(release, f"agent/state/{file.name}"), json.loads(file.read_bytes()))) == []
 
 
 def test_status_shows_the_same_state_and_last_decision(release, directory, capsys) -> None:
@@ -51,13 +56,16 @@ def test_a_released_share_is_remembered_and_the_audit_log_is_continued(directory
 def test_the_policy_has_the_same_meaning(release) -> None:
     policy = parse_agent_policy((FIXTURES / release / "agent" / "policy.json").read_bytes(), "policy.json")
     written = read(release, "agent/policy.json")
-    for key in ("oldServiceDownFor", "pollInterval"):
+    for key in written.keys() & {"oldServiceDownFor", "pollInterval", "maxBlindTime"}:
         written[key] = Duration(written[key]).total_seconds()
     understood = {
         "mode": policy.mode,
         "oldServiceDownFor": policy.old_service_down_for,
         "pollInterval": policy.poll_interval,
         "otherUrls": list(policy.other_urls),
+        "siteUrls": list(policy.site_urls),
+        "maxBlindTime": policy.max_blind_time,
+        "acceptLoss": {"maxTransactions": policy.max_lost_transactions},
         "acceptMinorityThreshold": policy.accept_minority_threshold,
         "attestation": {
             "acceptVirtual": policy.attestation.accept_virtual,

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 from e2e.cluster import pki
-from e2e.cluster.commands import inside
+from e2e.cluster.commands import inside, run
 from e2e.cluster.daemons import Daemon
 from e2e.cluster.files import put
 from e2e.cluster.layout import (
@@ -128,7 +128,7 @@ def start_controllers(binaries: Path) -> None:
         _GROUP,
     )
     DNS.start(inside(binaries / "coredns", f"-conf={_write_corefile()}"), _GROUP)
-    PROXY.start(inside(binaries / "kube-proxy", f"--config={_write_proxy_config()}"), _GROUP)
+    PROXY.start(inside(binaries / "kube-proxy", f"--config={_write_proxy_config(binaries)}"), _GROUP)
 
 
 def stop_controllers() -> None:
@@ -162,12 +162,13 @@ def _write_corefile() -> Path:
     )
 
 
-def _write_proxy_config() -> Path:
+def _write_proxy_config(binaries: Path) -> Path:
+    minor = int(run([binaries / "kube-proxy", "--version"]).split(".")[1])
+    mode = "nftables" if minor >= 31 else "iptables"  # The nftables mode is alpha before Kubernetes 1.31.
     config = {
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
-        "mode": "nftables",
-        "featureGates": {"NFTablesProxyMode": True},  # It is off by default before Kubernetes 1.31.
+        "mode": mode,
         "bindAddress": "0.0.0.0",
         "healthzBindAddress": "127.0.0.1:10256",
         "metricsBindAddress": "127.0.0.1:10249",
@@ -176,6 +177,6 @@ def _write_proxy_config() -> Path:
         # All Kubernetes nodes share one network namespace, so one proxy serves them all under the first node's name.
         "hostnameOverride": machines()[0].name,
         "conntrack": {"maxPerCore": 0},
-        "nftables": {"minSyncPeriod": "100ms"},
+        mode: {"minSyncPeriod": "100ms"},
     }
     return put(state_directory() / "config" / "kube-proxy.json", json.dumps(config, indent=1))

@@ -72,9 +72,31 @@ def test_plugin_distribution_requires_exactly_the_imported_libraries():
     assert required - set(imported) == {"tzdata"}  # zoneinfo imports it
 
 
+def requirements_on(system, machine):
+    platform = {"sys_platform": system, "platform_machine": machine}
+    return [item for item in REQUIRED if item.marker is None or item.marker.evaluate(platform)]
+
+
+@pytest.mark.parametrize(
+    ("system", "machine", "has_wheel"),
+    [
+        ("linux", "x86_64", True),
+        ("linux", "aarch64", True),
+        ("linux", "ppc64le", False),
+        ("darwin", "arm64", True),
+        ("darwin", "x86_64", False),
+        ("win32", "AMD64", True),
+        ("win32", "ARM64", False),
+    ],
+)
+def test_plugin_requires_the_javascript_engine_only_where_it_has_a_wheel(system, machine, has_wheel):
+    assert ("quickjs-ng" in {item.name for item in requirements_on(system, machine)}) == has_wheel
+
+
 def test_cli_extra_includes_the_requirements_of_the_plugin_distribution():
     full = FULL["project"]["dependencies"] + FULL["project"]["optional-dependencies"]["cli"]
-    assert set(PLUGIN["project"]["dependencies"]) <= set(full)
+    on_linux = requirements_on("linux", "x86_64")
+    assert {Requirement(f"{item.name}{item.specifier}") for item in on_linux} <= set(map(Requirement, full))
     assert PLUGIN["project"]["requires-python"] == FULL["project"]["requires-python"]
 
 

@@ -7,7 +7,6 @@ import signal
 import sys
 from collections.abc import Sequence
 
-from ccf_operator.agent.init_process import continue_in_child
 from ccf_operator.agent.options import parser
 from ccf_operator.inputs.user_text import BadInput
 
@@ -42,10 +41,14 @@ def execute(arguments: Sequence[str]) -> int:
 
 def main() -> None:
     """Run the program."""
+    if sys.platform == "win32":
+        sys.exit("Error: The member agent does not run on Windows. Run it in WSL or in a Linux container.")
     # Unlike the default action, an exception also stops an external command. The loop installs its own handlers later.
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda received, _frame: sys.exit(128 + received))
     if os.getpid() == 1:
+        from ccf_operator.agent.init_process import continue_in_child
+
         continue_in_child()
     code = execute(sys.argv[1:])
     if sys.argv[1] == "run" and code == 0:

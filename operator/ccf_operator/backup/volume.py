@@ -10,6 +10,7 @@ import errno
 import os
 import re
 import secrets
+import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
@@ -29,7 +30,7 @@ _NO_DIRECTORY_SYNC = frozenset({errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS})
 def open_volume(mounted: Path, prefix: str) -> StoreClient:
     """Return a client for the directory `prefix` on the volume at `mounted`. Raises StoreFailed or OSError."""
     directory = mounted / prefix
-    if mounted.exists() and os.statvfs(mounted).f_flag & os.ST_RDONLY:
+    if sys.platform != "win32" and mounted.exists() and os.statvfs(mounted).f_flag & os.ST_RDONLY:
         if not directory.exists():
             raise FileNotFoundError(f"The PVC has no backups under the prefix {prefix}.")
     else:

@@ -9,6 +9,7 @@ import errno
 import os
 import socket
 import ssl
+import sys
 
 from ccf_operator.api.node_status import UnresponsiveCause
 from ccf_operator.ccf.node_responses import ConnectionFailure
@@ -66,6 +67,8 @@ def _not_connected(error: BaseException) -> ConnectionFailure:
         return ConnectionFailure(UnresponsiveCause.REFUSED, "connection refused")
     code = error.errno if isinstance(error, OSError) else None
     detail = os.strerror(code) if code is not None else str(error) or type(error).__name__
+    if sys.platform == "win32":  # os.strerror does not know its socket errors.
+        detail = str(error) or detail
     if code is None or code in _NO_ROUTE:
         return ConnectionFailure(UnresponsiveCause.UNREACHABLE, _one_line(f"unreachable: {detail}"))
     return ConnectionFailure(UnresponsiveCause.UNREACHABLE, _one_line(f"no connection: {detail}"))

@@ -14,7 +14,15 @@ from enum import StrEnum
 from importlib.resources import files
 from typing import Any
 
-import quickjs
+try:
+    import quickjs
+
+    IS_INSTALLED = True
+except ImportError:  # The plugin omits the engine on platforms for which it has no wheel.
+    IS_INSTALLED = False
+
+MISSING = "The JavaScript engine is not installed."
+INSTALL = "To add the engine, install a C compiler. Then, in the plugin's environment, run: pip install quickjs-ng"
 
 SECONDS = 5
 """This is the time limit for one function. A CCF node allows one second, unless the consortium changes that."""

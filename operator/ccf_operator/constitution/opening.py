@@ -7,6 +7,8 @@ from enum import StrEnum
 
 OPERATOR_FLAGS = ("is_operator", "isOperator")
 """The keys in member data with which well-known constitutions mark an operator. CCF itself defines none."""
+LIMIT_EXCEEDED = 70
+"""The exit code of a child process that stops itself because it has used too much CPU time or memory."""
 _MOST_MARKS = 10
 """Limits the searches in a constitution, which also run outside the child process."""
 

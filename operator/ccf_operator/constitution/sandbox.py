@@ -1,7 +1,7 @@
 """Evaluates an untrusted constitution in a child process.
 
-QuickJS cannot interrupt its native loops, and a crash would end the process that hosts it. The child has limits that
-the kernel enforces. It receives only public data, and inherits no open files and no credentials.
+QuickJS cannot interrupt its native loops, and a crash would end the process that hosts it. The child has limits on
+CPU time and memory. It receives only public data, and inherits no open files and no credentials.
 """
 
 from __future__ import annotations
@@ -17,10 +17,11 @@ from contextlib import suppress
 
 from ccf_operator.ccf.governance.state import MemberState
 from ccf_operator.ccf.states import MemberStatus
-from ccf_operator.constitution.opening import Consortium, Evaluation, Member, Outcome, not_run, unknown
+from ccf_operator.constitution.opening import LIMIT_EXCEEDED, Consortium, Evaluation, Member, Outcome, not_run, unknown
 
 CPU_SECONDS, WALL_SECONDS = 4, 60
 """The limits for one evaluation. Only CPU time counts against the constitution, so load does not change a result."""
+_FIRST_WINDOWS_CRASH_CODE = 0xC0000000
 
 
 def members_of(reported: Iterable[MemberState]) -> tuple[Member, ...]:
@@ -38,7 +39,7 @@ async def evaluate(source: str, consortium: Consortium) -> Evaluation:
     try:
         async with asyncio.timeout(WALL_SECONDS):
             code, output = await _run(pickle.dumps((source, consortium)))
-        if code < 0:
+        if code < 0 or code == LIMIT_EXCEEDED or code >= _FIRST_WINDOWS_CRASH_CODE:
             return unknown(source, consortium, "It exceeds the limit on CPU time, memory or stack")
         if code > 0:
             return not_run(f"The process exited with code {code}.")

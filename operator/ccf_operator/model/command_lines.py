@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -17,12 +18,25 @@ KEPT_BY_FLUX = "--field-manager=ccf-admin"
 """Flux removes the fields of every manager whose name starts with `kubectl`, even those that Git does not set."""
 
 _PLACEHOLDER = re.compile(r"\{\w+\}")
+_SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'["“”„$`%!\n]|\\\\|\\$')
+
+
+def shell_words(*words: str) -> str:
+    """Quote and join arguments. On Windows, prefer double quotes, which cmd, PowerShell and Git Bash all accept."""
+    return " ".join(map(_quote, words))
+
+
+def _quote(word: str) -> str:
+    quoted = shlex.quote(word)
+    if sys.platform == "win32" and quoted != word and not _SPECIAL_IN_DOUBLE_QUOTES.search(word):
+        return f'"{word}"'
+    return quoted
 
 
 def kubectl_command(*words: str, namespace: str | None = None) -> str:
     """Return a kubectl command. A word such as `{name}` stays unquoted, so that the result can be a template."""
     line = ["kubectl", *(("-n", namespace) if namespace else ()), *words]
-    return " ".join(word if _PLACEHOLDER.fullmatch(word) else shlex.quote(word) for word in line)
+    return " ".join(word if _PLACEHOLDER.fullmatch(word) else _quote(word) for word in line)
 
 
 def plugin_command(*words: str) -> str:

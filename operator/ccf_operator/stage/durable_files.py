@@ -115,7 +115,7 @@ def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None
 
 
 def _create(path: Path) -> int:
-    return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
+    return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)  # O_EXCL also refuses a symbolic link.
 
 
 def _write(descriptor: int, content: Buffer) -> int:

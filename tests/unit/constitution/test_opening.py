@@ -89,6 +89,39 @@ async def test_misbehaving_constitution_is_inconclusive(script, monkeypatch) -> 
     assert len(found.message) < 400
 
 
+WITHOUT_KERNEL_LIMITS = """
+import resource, sys
+from ccf_operator.constitution import worker
+def reject(kind, limits):
+    raise ValueError("current limit exceeds maximum limit")
+resource.setrlimit = reject
+sys.platform = "other"
+worker.MEMORY = 20_000_000
+"""
+
+
+@pytest.mark.parametrize(
+    ("script", "seconds", "message"),
+    [
+        ("", 60, POSSIBLE.message),
+        ("Array.prototype.reverse.call({ length: 2 ** 50 });", 1, "exceeds the limit"),
+        ("const kept = new Uint8Array(9e7).fill(1); for (;;);", 60, "exceeds the limit"),
+    ],
+    ids=["within the limits", "CPU time", "memory"],
+)
+async def test_limits_hold_if_the_kernel_rejects_them(script, seconds, message, monkeypatch) -> None:
+    start = asyncio.create_subprocess_exec
+
+    async def start_without_limits(python, flags, code, *paths, **options):
+        code = code.replace("; main(", f"{WITHOUT_KERNEL_LIMITS}main(")
+        # `timeout` forks. A direct child would inherit the peak memory of pytest on Linux.
+        return await start("timeout", "70", python, flags, code, *paths, **options)
+
+    monkeypatch.setattr(asyncio, "create_subprocess_exec", start_without_limits)
+    monkeypatch.setattr(sandbox, "CPU_SECONDS", seconds)
+    assert message in (await sandbox.evaluate(MAJORITY + script, consortium(2))).message
+
+
 def test_worker_cannot_open_files(tmp_path) -> None:
     (key := tmp_path / "key").touch()
     code = f"from ccf_operator.constitution.worker import main; main(5); open({str(key)!r})"

@@ -53,7 +53,8 @@ def _names(ctx: typer.Context, incomplete: str, *command: str) -> list[str]:
         output = subprocess.run(
             [program, *where.flags, *command, "--output", "name"],
             capture_output=True,
-            text=True,
+            encoding="utf-8",
+            errors="replace",
             timeout=LOOKUP_TIMEOUT,
             check=False,
         ).stdout

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -51,7 +50,11 @@ def key_directory(network: str | None) -> Path:
 
 def signing_key_paths(directory: Path, name: str) -> KeyPair:
     """Return the paths of a certificate and its key, which may not exist. Raises Failure for an invalid name."""
-    return KeyPair(directory / f"{_checked(name)}_cert.pem", directory / f"{name}_privk.pem")
+    certificate = directory / f"{_checked(name)}_cert.pem"
+    if os.path.lexists(certificate) and certificate.name not in (file.name for file in directory.glob("*")):
+        why = f"{directory} has the files of a name that differs from {name!r} only in case, which this disk ignores."
+        raise Failure(Exit.USAGE, why, "Spell the name as in those files, or choose another name.")
+    return KeyPair(certificate, directory / f"{name}_privk.pem")
 
 
 def encryption_key_paths(directory: Path, name: str) -> KeyPair:
@@ -62,7 +65,7 @@ def encryption_key_paths(directory: Path, name: str) -> KeyPair:
 def ensure_signing_key(directory: Path, name: str) -> KeyPair:
     """Create a P-384 key and a self-signed certificate, unless they exist. Raises Failure."""
     pair = signing_key_paths(directory, name)
-    with writing_to(directory):
+    with _completing(pair):
         key = _existing_key(pair) or _store(ec.generate_private_key(ec.SECP384R1()), pair)
         if not isinstance(key, ec.EllipticCurvePrivateKey):
             raise Failure(Exit.USAGE, f"{pair.private} is not an elliptic curve key.", _OTHER_FILES)
@@ -76,7 +79,7 @@ def ensure_signing_key(directory: Path, name: str) -> KeyPair:
 def ensure_encryption_key(directory: Path, name: str) -> KeyPair:
     """Create the RSA key pair that protects a member's recovery share, unless it exists. Raises Failure."""
     pair = encryption_key_paths(directory, name)
-    with writing_to(directory):
+    with _completing(pair):
         key = _existing_key(pair) or _store(rsa.generate_private_key(65537, 2048), pair)
         if not isinstance(key, rsa.RSAPrivateKey):
             raise Failure(Exit.USAGE, f"{pair.private} is not an RSA key.", _OTHER_FILES)
@@ -99,20 +102,22 @@ def self_signed_certificate(key: ec.EllipticCurvePrivateKey, name: str) -> str:
 @contextmanager
 def writing_to(directory: Path) -> Iterator[None]:
     """Create a private directory if necessary, and lock it against other commands. Converts errors to Failure."""
+    from filelock import FileLock  # Most commands write nothing, and start faster without it.
+
     try:
         for missing in reversed([one for one in (directory, *directory.parents) if not one.exists()]):
             missing.mkdir(0o700, exist_ok=True)
             sync_directory(missing.parent)
-        descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX)
-            with refusing_bad_input():
-                yield
-        finally:
-            os.close(descriptor)
+        with FileLock(directory.absolute().with_name(f".{directory.name}.lock"), mode=0o600), refusing_bad_input():
+            yield
     except OSError as error:
         why = f"Cannot write to {directory}: {error.strerror}."
         raise Failure(Exit.USAGE, why, "Check the path, its permissions and the free disk space.") from error
+
+
+def _completing(pair: KeyPair) -> AbstractContextManager[None]:
+    """Lock the directory only if a file must be written, so that existing keys can be on a read-only disk."""
+    return refusing_bad_input() if os.path.lexists(pair.public) else writing_to(pair.public.parent)
 
 
 def _existing_key(pair: KeyPair) -> PrivateKeyTypes | None:

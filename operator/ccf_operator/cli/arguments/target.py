@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.command_lines import plugin_command, shell_words
 
 FIND_NODE_IDS = "Ask the cluster administrator for the IDs. They are in status.nodes of the CCFNetwork."
 
@@ -39,7 +38,7 @@ class Target:
         words = [*verb.split(), *([self.name] if self.name else []), *arguments]
         if self.url is None:
             return with_flags(plugin_command(*words))
-        return shlex.join(["kubectl-ccf", *words, "--url", self.url])  # kubectl may not be installed
+        return shell_words("kubectl-ccf", *words, "--url", self.url)  # kubectl may not be installed
 
     def with_nodes(self, trust: Sequence[str] | None, remove: Sequence[str] | None = None) -> Target:
         """Add the values of --trust-node and --remove-node. Raises Failure if they are invalid."""

@@ -69,7 +69,9 @@ def script_files(paths: Iterable[Path]) -> list[Path]:
     """Replace each directory with its .js files in alphabetical order. Raises Failure if it has none."""
     files: list[Path] = []
     for path in paths:
-        found = sorted(path.glob("[!.]*.js")) if os.path.isdir(path) else [path]
+        # Windows ignores case when it matches and sorts paths, but every member must get the same constitution.
+        scripts = (file for file in path.glob("[!.]*") if file.suffix == ".js")
+        found = sorted(scripts, key=str) if os.path.isdir(path) else [path]
         if not found:
             raise Failure(Exit.USAGE, f"Directory {path} contains no .js file.", "Check the path.")
         files += found

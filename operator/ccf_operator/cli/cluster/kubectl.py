@@ -7,8 +7,9 @@ import json
 import os
 import re
 import shutil
+import sys
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -82,9 +83,7 @@ class Kubectl:
             if await process.wait() != 0:
                 raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
         finally:
-            if process.returncode is None:
-                process.terminate()
-                await process.wait()
+            await _stop(process)
 
     @asynccontextmanager
     async def forward(self, pod: str, port: int) -> AsyncIterator[str]:
@@ -111,9 +110,7 @@ class Kubectl:
                 )
             yield f"127.0.0.1:{found.group(1)}"
         finally:
-            if process.returncode is None:
-                process.terminate()
-            await process.wait()
+            await _stop(process)
 
     async def _start(self, *arguments: str, stdin: bool = False) -> asyncio.subprocess.Process:
         program = os.environ.get("KUBECTL") or shutil.which("kubectl")
@@ -132,6 +129,19 @@ class Kubectl:
             stderr=asyncio.subprocess.PIPE,
             limit=_LONGEST_LINE,
         )
+
+
+async def _stop(process: asyncio.subprocess.Process) -> None:
+    if sys.platform == "win32" and process.returncode is None:
+        # Package managers install kubectl behind a launcher. Its child would survive it and keep the pipes open.
+        command = [os.path.expandvars(r"%SYSTEMROOT%\System32\taskkill.exe"), "/F", "/T", "/PID", str(process.pid)]
+        discard = asyncio.subprocess.DEVNULL
+        with suppress(OSError):
+            taskkill = await asyncio.create_subprocess_exec(*command, stdout=discard, stderr=discard)
+            await taskkill.wait()
+    if process.returncode is None:
+        process.terminate()
+    await process.wait()
 
 
 def _error_summary(stderr: bytes) -> str:
@@ -178,7 +188,7 @@ def cluster_failure(error: KubectlFailed) -> Failure:
         fix = advice
     elif "Forbidden" in output or "forbidden" in output:
         fix = "Ask your cluster administrator for the RBAC permission that the error names."
-    elif output.startswith("stat ") and "no such file" in output:
+    elif re.match("stat .*no such file|CreateFile |GetFileAttributesEx ", output):
         fix = "Set --kubeconfig or the KUBECONFIG environment variable to a file that exists."
     elif "context" in output and "does not exist" in output:
         fix = "To list the available contexts, run: kubectl config get-contexts"

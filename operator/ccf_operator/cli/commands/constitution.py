@@ -28,6 +28,7 @@ from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import Rows, marked, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
 
@@ -79,6 +80,9 @@ async def check(
     source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in script_files(files))
     if url is not None:
         url = checked_url(url, [*kubectl.flags, *(["--network"] if network is not None else [])])
+    if not engine.IS_INSTALLED:
+        why = f"The plugin skipped all checks of the constitution. {engine.MISSING}"
+        raise Failure(Exit.NOT_FOUND, why, engine.INSTALL)
     version = await _version(kubectl, ccf_version, network, url)
     findings = try_constitution(source, version, make_sample(_member_data(operator_data)))
     failing = sum(one.verdict is Verdict.FAILS for one in findings)

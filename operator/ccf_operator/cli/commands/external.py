@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
@@ -43,6 +42,7 @@ from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_file import check_prepared
 from ccf_operator.cli.governance.signing import Then, document, follow_up
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
+from ccf_operator.model.command_lines import shell_words
 
 prepare = typer.Typer(
     no_args_is_help=True,
@@ -256,7 +256,7 @@ def _save(
     )
     signature = f"{file}.sig"
     signing = ["openssl", "dgst", f"-{unsigned.digest_name}", "-sign", "KEY", "-out", signature, str(to_be_signed)]
-    out.print(f"  {shlex.join(signing)}", soft_wrap=True)
+    out.print(f"  {shell_words(*signing)}", soft_wrap=True)
     flags = [*service.flags, *policy.options.flags]
     flags += [word for node in sorted(target.trust) for word in ("--trust-node", node)]
     out.print(f"  {target.command('finish', str(file), '--signature', signature, *flags)}", soft_wrap=True)

@@ -5,7 +5,6 @@ Each signing command describes the message, prompts for confirmation, signs with
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 from typing import Annotated
 
@@ -37,6 +36,7 @@ from ccf_operator.cli.governance.offline_signing import write_new
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.views import governance_view
+from ccf_operator.model.command_lines import shell_words
 
 ProposalId = Annotated[str, typer.Argument(metavar="PROPOSAL", help="Proposal ID, or a unique prefix of it.")]
 Choice = Annotated[
@@ -240,7 +240,7 @@ async def fetch_share(
         "submission. For example, with a key file:"
     )
     shown.print(
-        f"  openssl pkeyutl -decrypt -inkey KEY -in {shlex.quote(str(out))} "
+        f"  openssl pkeyutl -decrypt -inkey KEY -in {shell_words(str(out))} "
         "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 | "
         f"{session.access.command('prepare submit-share', '--share', '-', '--out', 'submit')}",
         soft_wrap=True,

@@ -31,6 +31,7 @@ from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, escape_controls, plain
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.views.screen import screen
+from ccf_operator.member.durable_files import create_private
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 
@@ -233,8 +234,7 @@ def _as_text(what: RenderableType) -> str:
 
 def _archive(file: Path, folder: str, files: dict[str, str]) -> None:
     try:
-        file.touch(mode=0o600, exist_ok=False)
-        with tarfile.open(file, "w:gz") as archive:
+        with create_private(file) as opened, tarfile.open(file, "w:gz", opened) as archive:
             for name, text in sorted(files.items()):
                 content = redact(text).encode()
                 entry = tarfile.TarInfo(f"{folder}/{name}")

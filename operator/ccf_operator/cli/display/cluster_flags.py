@@ -6,10 +6,11 @@ Errors, warnings and `output.Commands` get the flags automatically. Other text n
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+
+from ccf_operator.model.command_lines import shell_words
 
 _SELECTED: ContextVar[Sequence[str]] = ContextVar("selected_flags", default=())
 """The flags of the running command, each followed by its value."""
@@ -42,7 +43,7 @@ def with_flags(command: str) -> str:
         if {"-n", "-A", "--all-namespaces"}.intersection(words) or " create namespace " in found[0]:
             words.append("--namespace")
         pairs = zip(selected[::2], selected[1::2], strict=True)
-        added = "".join(f" {shlex.join(pair)}" for pair in pairs if pair[0] not in words)
+        added = "".join(f" {shell_words(*pair)}" for pair in pairs if pair[0] not in words)
         # kubectl accepts no flags before the name of a plugin.
         return found[0] + added if words[0] == "ccf" else f"kubectl{added}{found['arguments']}"
 

@@ -45,6 +45,8 @@ def is_safe_to_print(text: str) -> bool:
     The standard output must encode the text to the same bytes as UTF-8, and the text must contain no control characters
     that a terminal would interpret.
     """
+    if sys.platform == "win32" and not text.isascii():  # PowerShell decodes a pipe with the console's code page.
+        return False
     try:
         return text.encode(sys.stdout.encoding or "utf-8") == text.encode() and escape_controls(text) == text
     except UnicodeError:

@@ -76,12 +76,12 @@ def console() -> Console:
     if sys.stdout.isatty():
         return _console()
     trimmed: TextIO = _Trimmed(sys.stdout)  # type: ignore[assignment]
-    return _console(file=trimmed)
+    return _console(file=trimmed, legacy_windows=False)
 
 
 def plain(width: int = 100) -> Console:
     """Return a console without colours, for text that is saved to a file."""
-    return _console(width=width, color_system=None)
+    return _console(width=width, color_system=None, legacy_windows=False)
 
 
 def error_console() -> Console:

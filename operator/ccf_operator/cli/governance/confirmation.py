@@ -50,13 +50,19 @@ def confirm(question: str, otherwise: str, *, skip_prompt: bool) -> None:
     """
     if skip_prompt:
         return
-    if not sys.stdin.isatty():
+    try:
+        answer = typer.confirm(question, default=False, err=True) if sys.stdin.isatty() else None
+    except typer.Abort as abort:
+        if sys.platform != "win32" or not isinstance(abort.__context__, EOFError):
+            raise
+        answer = None  # Windows reports NUL as a terminal.
+    if answer is None:
         raise Failure(
             Exit.DECLINED,
             "The plugin cannot prompt for confirmation because the standard input is not a terminal.",
             "Review the output above, then run the command again with --yes.",
         )
-    if not typer.confirm(question, default=False, err=True):
+    if not answer:
         raise Failure(Exit.DECLINED, otherwise, "Run the command again when you are ready.")
 
 

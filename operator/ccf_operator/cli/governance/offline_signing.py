@@ -16,6 +16,7 @@ from ccf_operator.cli.governance.identity import Certificate, parse_certificate
 from ccf_operator.cli.governance.signing import Then
 from ccf_operator.inputs import limits
 from ccf_operator.member.credentials import is_signature
+from ccf_operator.member.durable_files import create_private
 from ccf_operator.model.stored_formats import PREPARED_MESSAGE, NewerFormat
 
 
@@ -169,8 +170,8 @@ def read_signature(file: Path) -> bytes:
 def write_new(file: Path, content: bytes) -> None:
     """Create a file that only its owner can read. Raises Failure if it exists or cannot be written."""
     try:
-        file.touch(mode=0o600, exist_ok=False)
-        file.write_bytes(content)
+        with create_private(file) as opened:
+            opened.write(content)
     except FileExistsError as error:
         raise Failure(
             Exit.USAGE, f"File {file} already exists.", "Delete it, or specify another file with --out."

@@ -50,7 +50,7 @@ def stated_id(who: str) -> str | None:
     """Return the ID if `who` is a complete ID or a certificate file. Raises Failure if the file is invalid."""
     if re.fullmatch(_ID, who):
         return who.lower()
-    is_file = os.path.isfile(who) or who == "-" or "/" in who or who.endswith(".pem")
+    is_file = os.path.isfile(who) or who == "-" or "/" in who or os.sep in who or who.endswith(".pem")
     return member_id(read_certificate(Path(who))) if is_file else None
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import YES, Action, MessageType, Request
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits, user_keys
@@ -73,6 +74,9 @@ def _script_in(ballot: Any, name: str) -> str:
 
 
 def _require_exports(script: str, functions: Sequence[str], subject: str, fix: str) -> None:
+    if not engine.IS_INSTALLED:
+        warn(f"{subject}: skipped the check of its syntax and exports. {engine.MISSING} {engine.INSTALL}")
+        return
     try:
         exported = engine.exported_functions(script)
     except ValueError:

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import json
 import re
-import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,6 +31,7 @@ from ccf_operator.cli.governance.signing import SigningRequest, Then
 from ccf_operator.cli.sessions.member_checks import require_known_share
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.member.responses import parse_encrypted_share
+from ccf_operator.model.command_lines import shell_words
 from ccf_operator.model.plurals import counted
 
 _TITLE = "You are about to sign"
@@ -251,7 +251,7 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
 async def describe_prepared(session: Session, request: Request, file: Path) -> SigningRequest | None:
     """Describe the proposal, ballot or withdrawal in a prepared file. Return None for other messages."""
     names = session.access.node_names
-    source = Commands(((f"jq '.payload | @base64d | fromjson' {shlex.quote(str(file))}", ""),))
+    source = Commands(((f"jq '.payload | @base64d | fromjson' {shell_words(str(file))}", ""),))
     lines: list[RenderableType] = []
     if request.type is MessageType.PROPOSAL:
         lines += ["A proposal with these actions:", *review_proposal(request.payload, names, source)]

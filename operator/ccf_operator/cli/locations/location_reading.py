@@ -10,11 +10,12 @@ import asyncio
 import base64
 import os
 import re
+import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from ccf_operator.backup import azure_credentials, bucket_settings, gcs_credentials
@@ -24,6 +25,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.contract.backup_listing import Listing
 from ccf_operator.contract.backup_order import Location, Provider
+from ccf_operator.member.durable_files import create_private
 
 _GOOGLE_KEY_FILE = "GOOGLE_APPLICATION_CREDENTIALS"
 _AZURE_CREDENTIALS = (azure_credentials.KEY, azure_credentials.SAS_TOKEN, azure_credentials.CONNECTION_STRING)
@@ -87,10 +89,11 @@ def for_environment(error: str) -> str:
 
 async def list_directly(location: Location, files: Mapping[str, bytes]) -> Listing:
     """List a location. `files` is what a backup pod would find in its credentials directory."""
-    in_memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+    in_memory = "/dev/shm" if sys.platform == "linux" and os.access("/dev/shm", os.W_OK) else None
     with tempfile.TemporaryDirectory(prefix="kubectl-ccf-", dir=in_memory) as directory, _without_library_variables():
-        for name, content in files.items():
-            (Path(directory) / name).write_bytes(content)  # Only the user can open the directory.
+        for name, content in sorted(files.items()):  # On a disk that ignores case, the upper-case key is kept.
+            with suppress(FileExistsError), create_private(Path(directory, name)) as file:
+                file.write(content)
         result: Future[Listing] = Future()
         result.set_running_or_notify_cancel()
 

@@ -33,7 +33,7 @@ def write_directory(blueprint: Blueprint, directory: Path) -> None:
         for name, text in directory_files(blueprint).items():
             if not (file := directory / name).exists():
                 file.parent.mkdir(parents=True, exist_ok=True)
-                replace_file(file, text.encode())
+                replace_file(file, text.encode(), private=False)
                 file.chmod(0o644)
     except OSError as error:
         raise _unusable(directory, error) from error
@@ -52,7 +52,7 @@ def _refuse_other_files(blueprint: Blueprint, directory: Path) -> None:
     for name, text in directory_files(blueprint).items():
         file = directory / name
         try:
-            differs = file.read_bytes() != text.encode()
+            differs = file.read_bytes().replace(b"\r\n", b"\n") != text.encode()  # Git can convert line endings.
         except FileNotFoundError:
             differs = os.path.lexists(file)
         except OSError as error:

@@ -23,6 +23,7 @@ from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
+from ccf_operator.constitution import engine
 from ccf_operator.domain.spec_references import resolve
 from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
@@ -172,8 +173,8 @@ def _read_member(text: str) -> InitialMember:
 
 def _read_constitution(paths: Sequence[Path]) -> dict[str, str]:
     files = script_files(paths or [Path(str(resources.files("ccf_operator.constitution") / "default"))])
-    # CCF's samples have an actions.js for each platform, so names can repeat.
-    has_repeats = len({file.name for file in files}) < len(files)
+    # CCF's samples have an actions.js for each platform, so names can repeat. Some disks also ignore case.
+    has_repeats = len({file.name.lower() for file in files}) < len(files)
     return {
         f"{number:02}-{file.name}" if has_repeats else file.name: read_text(file, "the constitution", limits.PROPOSAL)
         for number, file in enumerate(files, 1)
@@ -182,6 +183,9 @@ def _read_constitution(paths: Sequence[Path]) -> dict[str, str]:
 
 def _try_constitution(source: str) -> None:
     """Refuse a constitution that cannot run, and warn about other failures, which may be intentional."""
+    if not engine.IS_INSTALLED:
+        warn(f"The plugin skipped the checks of the constitution. {engine.MISSING} {engine.INSTALL}")
+        return
     failures = [one for one in try_constitution(source, NEWEST, make_sample()) if one.verdict is Verdict.FAILS]
     fix = "For details, run: kubectl ccf constitution check FILES"
     if general := [one.why for one in failures if one.action is None]:

@@ -12,7 +12,7 @@ from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.governance.consortium import ConsortiumMember
 from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
-from ccf_operator.constitution import sandbox
+from ccf_operator.constitution import engine, sandbox
 from ccf_operator.constitution.opening import Consortium, Member, Outcome
 from ccf_operator.domain.spec_references import Data, config_map_data, resolve
 
@@ -96,6 +96,8 @@ async def judge_votes(spec: CCFNetworkSpec, source: str, consortium: Consortium)
 
     The check reads no Secret. Until the operator reports its member, the likeliest one without a share is assumed.
     """
+    if not engine.IS_INSTALLED:
+        return Finding(VOTES, Result.SKIPPED, f"The constitution was not evaluated. {engine.MISSING}", engine.INSTALL)
     candidates, assumption = [one for one in consortium.members if one.encryption_key is None], ""
     if spec.governance.operator_member is not None and consortium.operator is None and candidates:
         likeliest = max(candidates, key=lambda one: (bool(one.operator_marks), not one.active))

@@ -36,6 +36,12 @@ def is_needed(spec: CCFNetworkSpec, network: str, service: str) -> bool:
     return bool(is_used.get(service, True)) or _settings(spec, network)[service] is not None
 
 
+def may_be_missing(context: ReadOnlyContext, about: str) -> bool:
+    """Return whether an object is a primary Service that the spec does not use. A quota may allow only the others."""
+    name = names.primary_service(context.name)
+    return about == f"Service {name}" and not is_needed(context.spec, context.name, name)
+
+
 def why_unusable(service: KubeServiceView) -> tuple[ObstacleReason, str] | None:
     """Return the problem that an existing Service itself shows, or None if it shows none."""
     if service.deleting:
@@ -63,6 +69,8 @@ def service_problems(context: ReadOnlyContext) -> Iterator[Obstacle]:
         about, source, service = f"Service {name}", ObstacleSource.NETWORK, observation.services.get(name)
         reason: str
         if service is None:
+            if may_be_missing(context, about) and about not in observation.name_taken:
+                continue
             reason, message = ObstacleReason.SERVICE_MISSING, f"{about} is missing."
         elif found := why_unusable(service):
             events = load_balancer_problems(observation.events.get(service.uid, ()), context.now)

@@ -270,7 +270,8 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.SERVICES_READY,
-        "All four Kubernetes Services are usable. Otherwise, see the [runbook](../runbooks/service-unavailable.md).",
+        "The Kubernetes Services are usable. The primary Service can be missing if the spec does not use it. If the "
+        "condition is False, see the [runbook](../runbooks/service-unavailable.md).",
         "`Usable`, `NotChecked`, or the reason of an obstacle",
     ),
     ConditionMeaning(

@@ -1715,7 +1715,7 @@ spec:
                         maxLength: 256
                         x-kubernetes-validations:
                         - rule: '''''.matches(self) in [true, false] && !self.matches(''[(][?][^:]'')'
-                          message: Use a regular expression without flags or lookaheads, such as /node/.*.
+                          message: Use a regular expression without flags, named groups or lookaheads, such as /node/.*.
                   required:
                   - name
                   - port
@@ -6426,6 +6426,19 @@ spec:
             || (has(oldSelf.spec.certificates.subjectAltNames) && n in oldSelf.spec.certificates.subjectAltNames))'
           message: 'certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as iPAddress:192.0.2.7,
             or dNSName: with one host name, such as dNSName:bank.example. An existing network can keep its current value.'
+        - rule: has(self.status) || (!has(self.spec.extraInterfaces) || self.spec.extraInterfaces.all(i, (!has(i.acceptedEndpoints)
+            || i.acceptedEndpoints.all(p, p.matches(r'^(?:(?:[^\[\\(|^$*+?{]|\\x[0-9a-fA-F]{2}|\\[^1-9cuxbB]|\[(?:-|(?:\[*(?:\\[dswDSW]|\[:(?:alnum|alpha|blank|cntrl|digit|graph|lower|print|punct|space|upper|xdigit):\]|\[=[a-zA-Z]=\]))*(?:[.:=]|\[+-|\[*(?:[^]\[\\.:=-]|\\x[0-9a-fA-F]{2}|\\[^1-9cuxBdswDSW]|\[\.[a-zA-Z]\.\])))*(?:\[*(?:\\[dswDSW]|\[:(?:alnum|alpha|blank|cntrl|digit|graph|lower|print|punct|space|upper|xdigit):\]|\[=[a-zA-Z]=\]))*(?:-|\[*)\])(?:[*+?]|\{[0-9]+(?:,[0-9]*)?\})*|\((?:\?:)?|[|^$]|\\[bB])*$')
+            && !p.matches(r'(?:^|[^\\])(?:\\\\)*(?:\\[ApPQz]|\[\^?(?:-?(?:[^]\\-]|\\x..|\\[^x]))*(?:[ -,.-Z_-~]|\\x[0-7].)-(?:[^\x00-\x7f]|\\x[89a-fA-F]))')))))
+          message: extraInterfaces has a pattern in acceptedEndpoints that CCF cannot use. Escape the braces of a path parameter,
+            as in /app/accounts/\{id\}. Put a hyphen last in a set, as in [\w.-]. Do not repeat ^ or $. Do not use \A, \z,
+            \p, \Q, [:word:], octal escapes or ranges beyond ASCII.
+        - rule: (!has(self.spec.extraInterfaces) || self.spec.extraInterfaces.all(i, (!has(i.acceptedEndpoints) || i.acceptedEndpoints.all(p,
+            (has(oldSelf.spec.extraInterfaces) && oldSelf.spec.extraInterfaces.exists(o, has(o.acceptedEndpoints) && p in
+            o.acceptedEndpoints)) || (p.matches(r'^(?:(?:[^\[\\(|^$*+?{]|\\x[0-9a-fA-F]{2}|\\[^1-9cuxbB]|\[(?:-|(?:\[*(?:\\[dswDSW]|\[:(?:alnum|alpha|blank|cntrl|digit|graph|lower|print|punct|space|upper|xdigit):\]|\[=[a-zA-Z]=\]))*(?:[.:=]|\[+-|\[*(?:[^]\[\\.:=-]|\\x[0-9a-fA-F]{2}|\\[^1-9cuxBdswDSW]|\[\.[a-zA-Z]\.\])))*(?:\[*(?:\\[dswDSW]|\[:(?:alnum|alpha|blank|cntrl|digit|graph|lower|print|punct|space|upper|xdigit):\]|\[=[a-zA-Z]=\]))*(?:-|\[*)\])(?:[*+?]|\{[0-9]+(?:,[0-9]*)?\})*|\((?:\?:)?|[|^$]|\\[bB])*$')
+            && !p.matches(r'(?:^|[^\\])(?:\\\\)*(?:\\[ApPQz]|\[\^?(?:-?(?:[^]\\-]|\\x..|\\[^x]))*(?:[ -,.-Z_-~]|\\x[0-7].)-(?:[^\x00-\x7f]|\\x[89a-fA-F]))'))))))
+          message: extraInterfaces has a pattern in acceptedEndpoints that CCF cannot use. Escape the braces of a path parameter,
+            as in /app/accounts/\{id\}. Put a hyphen last in a set, as in [\w.-]. Do not repeat ^ or $. Do not use \A, \z,
+            \p, \Q, [:word:], octal escapes or ranges beyond ASCII. An existing network can keep its current value.
         - rule: '!(has(oldSelf.status) && has(oldSelf.status.service) && has(oldSelf.status.service.publicKey)) || (has(oldSelf.status.adopted))
             || (has(self.spec.recoveryThreshold) == has(oldSelf.spec.recoveryThreshold) && (!has(self.spec.recoveryThreshold)
             || self.spec.recoveryThreshold == oldSelf.spec.recoveryThreshold))'

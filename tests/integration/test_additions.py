@@ -8,6 +8,7 @@ import pytest
 
 from additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
 from ccf_operator.api.spec import CCFNetworkSpec
+from endpoint_patterns import MISREAD, REFUSED_AT_ADMISSION, USABLE
 from integration.manifests import minimal
 
 
@@ -70,6 +71,20 @@ def test_bad_addition_is_refused_even_without_strict_validation(control_plane, c
     done = create(control_plane, changes, "--validate=false")
     assert done.returncode != 0
     assert expected in done.stderr
+
+
+def test_pattern_that_ccf_cannot_use_is_refused_with_the_fix(control_plane):
+    patterns = REFUSED_AT_ADMISSION + MISREAD
+    networks = "\n".join(json.dumps(minimal(**interface(acceptedEndpoints=["/a", pattern]))) for pattern in patterns)
+    done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=networks)
+    assert done.stderr.count(r"as in /app/accounts/\{id\}") == len(patterns)
+
+
+def test_usable_patterns_are_admitted_up_to_the_size_limits(control_plane):
+    patterns = [*USABLE, *["a" * 256] * 128][:128]
+    interfaces = [{"name": f"i{n}", "port": 9000 + n, "acceptedEndpoints": patterns[n::8]} for n in range(8)]
+    done = create(control_plane, {"extraInterfaces": interfaces})
+    assert done.returncode == 0, done.stderr
 
 
 def test_sidecar_has_no_privileges_hooks_or_probes(control_plane):

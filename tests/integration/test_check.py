@@ -160,6 +160,7 @@ def test_missing_permissions_skip_checks(control_plane, namespace, members, pers
 def test_check_fails_for_values_that_only_the_operator_rejects(namespace, members, personal_environment):
     network, *config_maps = objects(namespace, members[0])
     network["spec"] |= {"ccfVersion": "6.0.28", "ledger": {"maxTransactionSize": "1MB"}, "pods": None}
+    network["spec"]["extraInterfaces"] = [{"name": "debug", "port": 9000, "acceptedEndpoints": ["a{0999999}"]}]
     spec = {"network": "bank", "schedule": "0 24 * * *", "retention": {"keepLast": 1}, "suspend": None}
     spec["destination"] = {"persistentVolumeClaim": {"claimName": "kept"}}
     manifest = yaml.safe_dump_all([network, *config_maps, {**network, "kind": "CCFBackupSchedule", "spec": spec}])
@@ -169,5 +170,5 @@ def test_check_fails_for_values_that_only_the_operator_rejects(namespace, member
     )
     found = results(done)
     assert found["manifest.network"] == "pass"
-    assert found["manifest.schedule"] == found["network.settings"] == "failure"
+    assert found["manifest.schedule"] == found["network.settings"] == found["network.endpoints"] == "failure"
     assert "not a valid cron expression" in done.stdout

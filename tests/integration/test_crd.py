@@ -379,6 +379,11 @@ def test_existing_network_stays_writable_with_values_that_new_rules_reject(
     network = minimal(storage={"size": "500m"}, certificates={"subjectAltNames": ["iPAddress:bank.example"]})
     network |= {"apiVersion": f"{group}/{current['versions'][0]['name']}", "kind": "OldNetwork"}
 
+    def accepting(*patterns: str) -> dict[str, Any]:
+        return {"extraInterfaces": [{"name": "debug", "port": 9000, "acceptedEndpoints": patterns}]}
+
+    network["spec"] |= accepting("/app/{id}", "/app/{key}")
+
     def kubectl(*arguments: str, manifest: dict[str, Any] | None = None) -> None:
         done = control_plane.kubectl(*arguments, "--namespace", namespace, stdin=json.dumps(manifest))
         assert done.returncode == 0, done.stderr
@@ -393,6 +398,11 @@ def test_existing_network_stays_writable_with_values_that_new_rules_reject(
         patch = ("patch", f"oldnetworks.{group}", "bank", "--type=merge")
         kubectl(*patch, "--subresource=status", "-p", json.dumps({"status": {"runAsUser": 1000}}))
         kubectl(*patch, "-p", json.dumps({"spec": {"nodes": 5}}))
+        kubectl(*patch, "-p", json.dumps({"metadata": {"finalizers": ["example.com/hold"]}}))
+        kubectl(*patch, "-p", json.dumps({"metadata": {"finalizers": None}}))
+        kubectl(*patch, "-p", json.dumps({"spec": accepting(r"/app/\{id\}", "/app/{key}")}))
+        refused = control_plane.kubectl(*patch, "-n", namespace, "-p", json.dumps({"spec": accepting("/app/{id}")}))
+        assert "acceptedEndpoints" in refused.stderr
     finally:
         kubectl("delete", "crd", f"oldnetworks.{group}", "--wait=false")
 

@@ -13,6 +13,7 @@ from ccf_operator.api import (
     backup_location,
     ccf_settings,
     confidential,
+    endpoint_patterns,
     exposure,
     pod_additions,
     pod_settings,
@@ -253,6 +254,15 @@ def _all(items: str, item: str, condition: str) -> str:
     return f"(!has({items}) || {items}.all({item}, {condition}))"
 
 
+def _all_endpoints(condition: str) -> str:
+    return _all("self.spec.extraInterfaces", "i", _all("i.acceptedEndpoints", "p", condition))
+
+
+_USABLE_PATTERN = f"p.matches(r'^{endpoint_patterns.SYNTAX}$') && !p.matches(r'{endpoint_patterns.ONLY_RE2}')"
+_STORED_PATTERN = (
+    "has(oldSelf.spec.extraInterfaces) && "
+    "oldSelf.spec.extraInterfaces.exists(o, has(o.acceptedEndpoints) && p in o.acceptedEndpoints)"
+)
 _IS_DECLARED = "has(self.volumes) && self.volumes.exists(v, v.name == m.name)"
 _ONLY_IN_ONE_SIDECAR = (
     "self.exists_one(t, has(t.ports) && t.ports.exists(q, q.name == p.name || q.containerPort == p.containerPort))"
@@ -296,7 +306,7 @@ _ADDITION_RULES: dict[str, tuple[Rule, ...]] = {
         # `matches` fails for an invalid expression. CCF does not know RE2's flags and named groups.
         Rule(
             "''.matches(self) in [true, false] && !self.matches('[(][?][^:]')",
-            "Use a regular expression without flags or lookaheads, such as /node/.*.",
+            "Use a regular expression without flags, named groups or lookaheads, such as /node/.*.",
         ),
     ),
     ".spec.nodeData": (
@@ -327,6 +337,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
             f"(has(oldSelf.{_NAMES}) && n in oldSelf.{_NAMES}))",
             "certificates.subjectAltNames has an invalid entry. Use iPAddress: with an IP address, such as "
             "iPAddress:192.0.2.7, or dNSName: with one host name, such as dNSName:bank.example.",
+        ),
+        *_for_new_values(
+            _all_endpoints(_USABLE_PATTERN),
+            _all_endpoints(f"({_STORED_PATTERN}) || ({_USABLE_PATTERN})"),
+            f"extraInterfaces has a pattern in acceptedEndpoints that CCF cannot use. {endpoint_patterns.FIX}",
         ),
         _immutable(
             "recoveryThreshold",

@@ -80,6 +80,7 @@ class ObstacleReason(StrEnum):
     OTHER_USER = "OtherUser"
     USER_NOT_ASSIGNED = "UserNotAssigned"
     NEWER_FORMAT = "NewerFormat"
+    ENDPOINT_PATTERN_UNUSABLE = "EndpointPatternUnusable"
     ABORTED = "Aborted"
     REFUSED = "Refused"
     UNEXPECTED_ANSWER = "UnexpectedAnswer"

@@ -16,6 +16,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.ccf_settings import Enclave, ExtraInterface, LogFormat, Redirections
+from ccf_operator.api.endpoint_patterns import unusable_patterns
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.versions.configuration_keys import known_part
 from ccf_operator.ccf.versions.operator_features import OperatorFeature, enabled_features
@@ -157,7 +158,9 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
 
 def _extra_interface(given: ExtraInterface, host: str) -> dict[str, Any]:
     """Return the settings of a user's interface. It never serves the endpoints that add or remove nodes."""
-    allowed = f"(?:{'|'.join(given.accepted_endpoints or ['.*'])})"
+    patterns = given.accepted_endpoints or [".*"]
+    unusable = unusable_patterns(patterns)  # If all are unusable, the empty group matches no path.
+    allowed = f"(?:{'|'.join(pattern for index, pattern in enumerate(patterns) if index not in unusable)})"
     return {
         "bind_address": f"0.0.0.0:{given.port}",
         "published_address": f"{host}:{given.port}",

@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
+from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.node_status import PodState, UnresponsiveCause
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
@@ -704,6 +705,9 @@ class History:
         self.cut_off_since = None
         self.refused = frozenset()
         self.allowed_secrets = ALL_SECRETS
+        if any(pattern_problems(self.spec.extra_interfaces)):
+            self.spec = self.spec.model_copy(update={"extra_interfaces": []})
+            self.generation += 1
         if self.spec.image not in IMAGES:
             self.correct_image()
         self.roll_out(paused=False)

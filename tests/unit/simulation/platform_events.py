@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import get_args
 
-from additions import TOKEN
-from ccf_operator.api.ccf_settings import LogLevel
+from additions import DEBUG, TOKEN
+from ccf_operator.api.ccf_settings import ExtraInterface, LogLevel
 from ccf_operator.api.pod_additions import EnvironmentVariable, Sidecar
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
@@ -179,6 +179,13 @@ def _sidecar(history: History, pick: int, how: int) -> None:
     set_sidecar(history, ("exporter", "agent", None)[pick % 3], (MISSING_SECRET, SLOW_PULL, EXITED, None)[how % 4])
 
 
+def _pattern(history: History, pick: int, how: int) -> None:
+    """Set an endpoint pattern that CCF cannot compile, or a correct one if `how` is 0."""
+    interface = ExtraInterface.model_validate(DEBUG | {"acceptedEndpoints": ["/app/{id}" if how else "/app/.*"]})
+    history.spec = history.spec.model_copy(update={"extra_interfaces": [interface]})
+    history.generation += 1
+
+
 PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "reject": _reject,
     "image": _image,
@@ -198,5 +205,6 @@ PLATFORM: dict[str, Callable[[History, int, int], None]] = {
     "replace": _replace,
     "pause": _pause,
     "sidecar": _sidecar,
+    "pattern": _pattern,
     "secret": _secret,
 }

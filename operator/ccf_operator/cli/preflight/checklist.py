@@ -13,6 +13,7 @@ from ccf_operator import __version__
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
+from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
@@ -174,6 +175,8 @@ class Checklist:
         if problem := version_problem(spec, version := version_of_image(spec, status.images)):
             result = Result.WARNING if version is None else Result.FAILURE  # The image may have another version.
             findings.append(Finding("network.settings", result, problem, "Correct the spec."))
+        for problem in pattern_problems(spec.extra_interfaces):
+            findings.append(Finding("network.endpoints", Result.FAILURE, problem, "Correct the pattern."))
         spec = spec.with_default_durability(periodic=is_periodic_by_default(status))
         network = network_ref(name, namespace, stored["metadata"]["uid"] if stored is not None else None)
         backups, archive = await self._backups(network), await self._archive(network)

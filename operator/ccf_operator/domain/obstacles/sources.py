@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
+from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
@@ -31,7 +32,7 @@ from ccf_operator.domain.nodes.volume_use import (
 )
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
-from ccf_operator.domain.obstacles.services import seconds_unready, service_problems
+from ccf_operator.domain.obstacles.services import may_be_missing, seconds_unready, service_problems
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
 from ccf_operator.model import names
@@ -55,14 +56,14 @@ _TOO_FULL = "The volume has too little free space (ENOSPC)"
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
     """Return the obstacles from all sources."""
-    return [one for source in _SOURCES for one in source(context)]
+    return [one for source in _SOURCES for one in source(context) if not may_be_missing(context, one.object)]
 
 
 def refusal_events(context: ReadOnlyContext) -> Iterator[Event]:
     """Yield one event for each new refusal of the API server, and for each node that starts to answer unexpectedly."""
     published = {(one.source, one.object, one.reason) for one in context.observation.status.obstacles}
     for one in (*_refusals(context), *_unexpected_answers(context)):
-        if (one.source, one.object, one.reason) not in published:
+        if (one.source, one.object, one.reason) not in published and not may_be_missing(context, one.object):
             published.add((one.source, one.object, one.reason))
             is_answer = one.reason == ObstacleReason.UNEXPECTED_ANSWER
             reason = EventReason.UNEXPECTED_ANSWER if is_answer else EventReason.REFUSED
@@ -446,6 +447,14 @@ def _omitted_sidecars(context: ReadOnlyContext) -> Iterator[Obstacle]:
             yield _obstacle(context.now, ObstacleSource.API_SERVER, f"Pod {pod.name}", reason, message)
 
 
+def _endpoint_patterns(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield the patterns that new nodes omit, except during a recovery, which they do not block."""
+    if context.status.attempt is None:
+        reason = ObstacleReason.ENDPOINT_PATTERN_UNUSABLE
+        for problem in pattern_problems(context.spec.extra_interfaces):
+            yield _obstacle(context.now, ObstacleSource.CCF, f"CCFNetwork {context.name}", reason, problem)
+
+
 def _wanted_pods(context: ReadOnlyContext) -> Iterator[PodView]:
     """Yield the network's pods that should start. Those that nothing waits for are left out."""
     stopped = {record.name for record in context.status.nodes if record.stop is not None or record.ended is not None}
@@ -480,6 +489,7 @@ _SOURCES = (
     _user_not_assigned,
     _newer_formats,
     _security_policy,
+    _endpoint_patterns,
     _refused_secrets,
     _omitted_sidecars,
 )

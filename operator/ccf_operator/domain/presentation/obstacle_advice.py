@@ -445,6 +445,12 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _CCF,
+        ObstacleReason.ENDPOINT_PATTERN_UNUSABLE,
+        "CCF cannot compile a pattern in `acceptedEndpoints`. New nodes omit it, so they serve fewer endpoints.",
+        "Correct the pattern in spec.extraInterfaces.",
+    ),
+    Advice(
+        _CCF,
         ObstacleReason.ABORTED,
         "A CCF node exited with an error. The obstacle quotes its last log message.",
         "If the node's message points to the spec, the image or the constitution, correct that. The operator retries "

@@ -10,9 +10,9 @@ from ccf_operator.cli.cluster.waiting import is_serving
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.cli.preflight.reachability import judge_mesh, judge_service
 from ccf_operator.cli.preflight.sample_objects import service_samples
-from ccf_operator.domain.effects import ApplyServices
+from ccf_operator.domain.effects import ApplyPrimaryService, ApplyServices
 from ccf_operator.domain.observation import EventView, RefusedEffect
-from ccf_operator.domain.obstacles.sources import find_obstacles
+from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.kube.parsing import service_view
 from ccf_operator.model.names import NetworkRef
 from unit.domain import given
@@ -95,6 +95,19 @@ def test_refused_write_stalls_the_network_only_if_the_service_differs_from_the_s
     services["bank"]["spec"]["type"] = "ClusterIP"
     found = conditions(running(), **observed(services, refusals=(refused,)))
     assert (health(found), found["ServicesReady"].reason) == ({"Stalled"}, "QuotaExceeded")
+
+
+@pytest.mark.parametrize("is_used", [False, True])
+def test_quota_without_room_for_the_primary_service_matters_only_if_the_spec_uses_it(is_used):
+    spec = EXPOSED if is_used else given.spec()
+    refused = RefusedEffect(
+        ApplyPrimaryService(), ObstacleSource.API_SERVER, "Service bank-primary", "QuotaExceeded", "", given.START
+    )
+    fields = observed(working(spec) | {"bank-primary": None}, spec, refusals=(refused,))
+    context = given.context(running(), **fields)
+    assert health(conditions(running(), **fields)) == ({"Stalled"} if is_used else {"Ready", "ServicesReady"})
+    assert bool(find_obstacles(context)) == is_used
+    assert bool(list(refusal_events(context))) == is_used
 
 
 def test_services_are_not_reported_as_missing_before_the_first_node():

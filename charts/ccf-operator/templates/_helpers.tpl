@@ -93,17 +93,6 @@ argocd.argoproj.io/sync-options: Prune=false,Delete=false
 kustomize.toolkit.fluxcd.io/prune: disabled
 {{- end }}
 
-{{- define "ccf-operator.installsDeletionPolicies" -}}
-{{- $mode := dig "policies" "Auto" (default dict .Values.deletionProtection) }}
-{{- $served := .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" }}
-{{- /* Without a cluster, `helm template` knows no kinds, so the Kubernetes version decides. */}}
-{{- if not (.Capabilities.APIVersions.Has "apps/v1/Deployment") }}
-{{- $served = or $served (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
-{{- end }}
-{{- $isTenant := and .Values.watchNamespaces (not .Values.crd.install) }}
-{{- if or (eq $mode "Always") (and (eq $mode "Auto") $served (not $isTenant)) }}yes{{ end }}
-{{- end }}
-
 {{- /* Takes an API group, a resource and operations. The defaults are explicit, so that no tool reports them as drift. */ -}}
 {{- define "ccf-operator.matchRequests" -}}
 matchPolicy: Equivalent

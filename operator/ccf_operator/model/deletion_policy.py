@@ -7,7 +7,7 @@ PROBE = f"{GROUP}/probe-deletion-protection"
 
 INSTALL = (
     "Install the admission policies with the chart value deletionProtection.policies=Always. They require Kubernetes "
-    "1.30 or later."
+    "1.30 or later, and an installer who may manage them. An upgrade does not add them by default."
 )
 
 

@@ -45,6 +45,11 @@ watchNamespaces: []
 # bank-ns, secret: bank-operator}`. The operator gets permission to read these Secrets and no others.
 operatorMembers: []
 
+# Secrets that the pods of networks, backups and archives may use in volumes and variables. Each item has the form
+# `NAMESPACE/NAME`, in which `*` matches any text, such as `bank-ns/app-*`. An empty list allows none. Include the
+# credentials of your buckets. Image pull Secrets and operatorMembers need no item.
+allowedSecrets: ["*/*"]
+
 # Allow the operator to delete VolumeSnapshots. The retention of a CCFBackupSchedule with a volumeSnapshot destination
 # requires this. The operator deletes only the VolumeSnapshots of its own backups, but RBAC cannot restrict the
 # permission to those.
@@ -113,8 +118,9 @@ crd:
 deletionProtection:
   # When to install the ValidatingAdmissionPolicies that enforce spec.deletionProtection: `Auto`, `Always` or `Never`.
   # `Auto` installs them if the cluster serves that API (Kubernetes 1.30 or later). It skips them if watchNamespaces is
-  # set and crd.install is false, because the installer of such a release may lack the permission. The policies for
-  # networks and namespaces remain until you delete them.
+  # set and crd.install is false, because the installer of such a release may lack the permission. For the same
+  # reason, `helm upgrade` keeps the policies but does not add them, unless you set `Always` or deletionProtection.crd.
+  # The policies for networks and namespaces remain until you delete them.
   policies: Auto
   # If true, you can delete the CCFNetwork CRD only after you annotate it with ccf.dev/allow-deletion=true. Deleting
   # that CRD also deletes protected networks.

@@ -16,6 +16,8 @@ metadata:
   labels:
     app.kubernetes.io/name: ccf-operator
     app.kubernetes.io/instance: ccf-operator
+  annotations:
+    ccf.dev/deletion-policies: 'true'
 rules:
 - apiGroups:
   - ''
@@ -288,6 +290,8 @@ spec:
           value: ''
         - name: CCF_OPERATOR_POD_LABELS
           value: app.kubernetes.io/name=ccf-operator,app.kubernetes.io/instance=ccf-operator
+        - name: CCF_OPERATOR_ALLOWED_SECRETS
+          value: '*/*'
         - name: CCF_OPERATOR_CLUSTER_DOMAIN
           value: cluster.local
         - name: CCF_OPERATOR_LOG_LEVEL

@@ -92,6 +92,8 @@ spec:
             - name: CCF_OPERATOR_POD_LABELS
               value: {{ include "ccf-operator.selectorLabels" . | replace ": " "=" | replace "\n" "," | quote }}
             {{- end }}
+            - name: CCF_OPERATOR_ALLOWED_SECRETS
+              value: {{ hasKey .Values "allowedSecrets" | ternary .Values.allowedSecrets (list "*/*") | join "," | default "none" | quote }}
             - name: CCF_OPERATOR_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain | quote }}
             - name: CCF_OPERATOR_LOG_LEVEL

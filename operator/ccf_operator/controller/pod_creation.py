@@ -28,7 +28,9 @@ async def create_if_allowed(allowed: AllowedSecrets, create: Create, pod: Raw) -
     """Create a pod with `create`, unless it uses a Secret that is not allowed. Raises KubeError."""
     parts = [pod["spec"].get(field) for field in ("volumes", "initContainers", "containers")]
     if refused := allowed.refused(pod["metadata"]["namespace"], parts):
-        raise SecretNotAllowed(describe_refused(refused))
+        error = SecretNotAllowed(describe_refused(refused))
+        error.about = f"Pod {pod['metadata']['name']}"
+        raise error
     return await create(pod)
 
 

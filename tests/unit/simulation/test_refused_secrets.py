@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.rollout.drained_machines import is_replacement_possible
@@ -10,6 +12,7 @@ from unit.simulation.history import History
 from unit.simulation.platform_events import use_secret
 from unit.simulation.running_service import wait
 from unit.simulation.scenarios import has_winner, opened
+from unit.simulation.site_history import active_site
 from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
 
 
@@ -87,6 +90,15 @@ def test_recovery_continues_when_the_reference_is_removed() -> None:
     assert not has_winner(history)
     use_secret(history, used=False)
     assert_reopens(history, None)
+
+
+@pytest.mark.parametrize(("name", "expected"), [("east", "False"), (None, "True")])
+def test_only_a_site_needs_the_secret_of_its_archive_to_recover(name: str | None, expected: str) -> None:
+    site = active_site(name)
+    site.allowed_secrets = AllowedSecrets(())
+    site.reconcile()
+    assert recoverable(site) == expected
+    assert "default/bucket" in site.status.message
 
 
 def test_previous_revision_with_a_revoked_secret_is_no_fallback() -> None:

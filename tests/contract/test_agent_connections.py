@@ -51,7 +51,6 @@ def dns(monkeypatch):
 
     monkeypatch.setattr(socket, "getaddrinfo", resolve)
     monkeypatch.setattr(dialing, "_bypassed", set())
-    monkeypatch.setattr(dialing, "_used_proxies", set())
     for variable in ("NO_PROXY", "no_proxy", "HTTPS_PROXY", "https_proxy"):
         monkeypatch.delenv(variable, raising=False)
     return names
@@ -216,32 +215,13 @@ async def test_a_recovery_through_a_proxy_waits_while_the_proxy_hides_an_address
 
 async def test_an_agent_with_direct_access_recovers_despite_a_proxy_that_refuses(sandbox, old, proxy, dns):
     host, port = old.node.address("primary").split(":")
-    dns[GOVERNANCE] = [host]  # The agent never reaches the other address.
+    dns[GOVERNANCE] = dns[CLIENTS] = [host]
     proxy.faults = {GOVERNANCE: 403, CLIENTS: 403}
     agent = await agent_for(sandbox, old, member(0), otherUrls=[f"https://{CLIENTS}:{port}"])
     agent.url = f"https://{GOVERNANCE}:{port}"
     loop = await witnessing(agent)
     await recover_in_place(sandbox, old)
     await follow_recovery(loop)
-
-
-async def test_a_proxy_that_has_led_to_a_node_can_hide_it_despite_direct_access_elsewhere(old, proxy, dns):
-    host, port = old.node.address("primary").split(":")
-    dns[GOVERNANCE] = [host]
-    proxy.faults = {GOVERNANCE: 403}
-    async with connect(f"https://{GOVERNANCE}:{port}") as connection:
-        identity = connection.summary.identity
-    assert await reading.is_answering(f"https://{CLIENTS}", identity)
-    proxy.faults = {CLIENTS: 403}
-    assert await reading.is_answering(f"https://{CLIENTS}", identity) is None
-
-
-async def test_a_proxy_that_is_down_can_hide_a_node_despite_direct_access_elsewhere(old, dns, monkeypatch):
-    host, port = old.node.address("primary").split(":")
-    dns[GOVERNANCE] = [host]
-    monkeypatch.setenv("HTTPS_PROXY", "http://proxy.example")
-    async with connect(f"https://{GOVERNANCE}:{port}") as connection:
-        assert await reading.is_answering(f"https://{CLIENTS}", connection.summary.identity) is None
 
 
 @pytest.mark.parametrize("url", ["socks5://me:secret@a.example", "http://me:secret", "me:secret@a.example:99999"])

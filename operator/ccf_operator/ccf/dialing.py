@@ -33,8 +33,6 @@ FAILURES = (httpcore.NetworkError, httpcore.TimeoutException, OSError)
 
 _bypassed: set[tuple[str, str | None]] = set()
 """Each URL at which this process has reached a service directly, with the proxy that it did not need."""
-_used_proxies: set[str] = set()
-"""The proxies through which this process has reached a service."""
 
 
 class OtherPeer(Exception):
@@ -63,14 +61,6 @@ def note_reached(url: str, route: Route) -> None:
     """Record that the route led to a verified node. If it is direct, `routes_to` no longer offers the proxy."""
     if route.proxy is None:
         _bypassed.add((url, proxy_for(url)))
-    else:
-        _used_proxies.add(route.proxy.url)
-
-
-def is_for_other_programs(proxy: Proxy) -> bool:
-    """Return whether a running proxy has never led to a node, not even at an address that worked without it."""
-    was_bypassed = any(bypassed == proxy.url for _, bypassed in _bypassed)
-    return was_bypassed and proxy.url not in _used_proxies and not proxy.is_down
 
 
 async def dial(

@@ -220,9 +220,7 @@ async def is_answering(url: str, identity: Identity, *, proxy_works: bool = Fals
     if any(await asyncio.gather(*(_reaches(url, route, identity) for route in routes))):
         return True
     proxy = routes[0].proxy
-    if proxy is None or dialing.is_for_other_programs(proxy):
-        return False
-    return False if proxy_works and not proxy.has_failed else None
+    return False if proxy is None or (proxy_works and not proxy.has_failed) else None
 
 
 async def _reaches(url: str, route: dialing.Route, identity: Identity) -> bool:

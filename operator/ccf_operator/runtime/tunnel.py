@@ -25,8 +25,6 @@ class Proxy:
         self.url = url
         self.has_failed = False
         """Whether the proxy itself refused or failed. It also stays silent while a target drops its packets."""
-        self.is_down = False
-        """Whether a connection to the proxy could not be opened."""
 
     async def tunnel(self, target: httpx.URL) -> httpcore.AsyncNetworkStream:
         """Return a stream to the host and port of an HTTPS URL. Raises ConnectError. The caller limits the time."""
@@ -37,7 +35,6 @@ class Proxy:
             raise httpcore.ConnectError("HTTPS_PROXY is not a valid http:// or https:// URL") from None
         except (httpcore.NetworkError, httpcore.ProtocolError, httpcore.TimeoutException, OSError) as error:
             self.has_failed = True
-            self.is_down |= isinstance(error, httpcore.ConnectError)
             cause = error if isinstance(error, httpcore.ConnectError) else "it sent no HTTP response"
             raise httpcore.ConnectError(f"cannot connect to the proxy in HTTPS_PROXY: {cause}") from None
         stream: httpcore.AsyncNetworkStream = response.extensions["network_stream"]

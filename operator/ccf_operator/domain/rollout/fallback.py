@@ -82,6 +82,8 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     has_bad_settings = back is not None and _describe_bad_settings(context)
     if status.service.opened_at is None or (is_relied_on and not has_bad_settings):
         return None
+    if context.spec.is_confidential and _has_lost_secret(context):  # The previous policy allows no other settings.
+        return None
     others = (it for it in _known(status) if it != requested and refused_return(status, it.image) is None)
     usable = (it for it in others if _has_policy_text(context, it))
     runs = _made_of(back) if back is not None else next(usable, None)
@@ -111,6 +113,13 @@ def _has_joined(context: ReadOnlyContext, requested: Revision) -> bool:
     return requested in _joined(context.status)
 
 
+def _has_lost_secret(context: ReadOnlyContext) -> bool:
+    """Return whether the previous revision can no longer start, because a Secret of its CCF container is refused."""
+    if (current := context.status.current_revision) is None:
+        return False
+    return bool(refused_for_ccf(context.observation, with_settings(context.spec, current.settings)))
+
+
 def _has_policy_text(context: ReadOnlyContext, of: Revision) -> bool:
     return not context.spec.is_confidential or of.host_data in context.observation.inputs.policy.texts
 
@@ -125,7 +134,7 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
         return None
-    if refused_for_ccf(context.observation, with_settings(context.spec, current.settings)):
+    if _has_lost_secret(context):
         return None
     if context.spec.is_confidential:
         return current if _has_policy_text(context, current) else None

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from additions import TOKEN
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import CurrentRevision, FallbackReason, RolloutPhase
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
@@ -20,6 +21,7 @@ from ccf_operator.domain.security_policy import resolve_policy, unused_policy_co
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings, spec_of_node, with_policy
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model import names
+from ccf_operator.model.allowed_secrets import AllowedSecrets
 from ccf_operator.model.txid import TxID
 from unit.domain import given
 
@@ -114,6 +116,13 @@ def new_nodes(context):
     before = len(context.status.nodes)
     scale_and_replace_nodes(context, given.view(context))
     return context.status.nodes[before:]
+
+
+def test_previous_policy_is_no_fallback_if_its_secret_is_refused():
+    context = network({"p": SECOND})
+    context.status.current_revision.settings = revision_settings(spec(OLD, env=[TOKEN]))
+    restricted = replace(context.observation, allowed_secrets=AllowedSecrets(()))
+    assert find_fallback(replace(context, observation=restricted)) is None
 
 
 def test_an_unchanged_policy_starts_nothing():

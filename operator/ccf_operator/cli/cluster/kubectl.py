@@ -139,7 +139,8 @@ async def _stop(process: asyncio.subprocess.Process) -> None:
         with suppress(OSError):
             taskkill = await asyncio.create_subprocess_exec(*command, stdout=discard, stderr=discard)
             await taskkill.wait()
-    if process.returncode is None:
+        process._transport.close()  # type: ignore[attr-defined]  # If taskkill failed, do not wait for those pipes.
+    elif process.returncode is None:
         process.terminate()
     await process.wait()
 

@@ -12,7 +12,7 @@ import pytest
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.options import on_cluster
 from ccf_operator.cli.arguments.user_files import read_bytes
-from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.errors import Exit, Failure
 from unit.cli.kubectl_stub import stub
 
 
@@ -81,3 +81,10 @@ def test_command_keeps_the_content_of_a_pipe_but_reads_a_file_again():
     command(None, None, None)
     os.close(reader)
     assert seen == [b"key", b"old", b"key", b"new", b""]
+
+
+@pytest.mark.parametrize("body", ["c2VjcmV0", "c2VjcmV0" * 40], ids=["short", "too long for a file name"])
+def test_key_that_is_passed_instead_of_its_path_is_not_printed(body):
+    with pytest.raises(Failure, match="PEM text") as refused:
+        read_bytes(Path(f"-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----"), "the key")
+    assert "c2VjcmV0" not in str(refused.value)

@@ -50,6 +50,8 @@ def read_bytes(file: Path, what: str, limit: limits.Limit = limits.KEY_FILE, fix
                 content = limits.read_file(file, limit)
     except OSError as error:
         problem = f"Cannot read {what} from {file}: {error.strerror}"
+        if "-----" in str(file):  # It can be a private key, so it is not shown.
+            problem = f"The value for {what} is PEM text instead of a path"
         raise Failure(Exit.NOT_FOUND, problem, fix or f"Check the path of {what}") from error
     if str(file) == "-" or not os.path.isfile(file):
         piped[file, what] = content

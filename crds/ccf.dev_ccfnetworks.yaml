@@ -3252,8 +3252,8 @@ spec:
               conditions:
                 description: 'Conditions of the network: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress,
                   GovernanceRequired, ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, VersionOutdated,
-                  FailureTolerant, SevSnpReported, ServicesReady, Progressing, Reconciling and Stalled. OperatorMemberUsable
-                  is present only if the spec configures an operator member.'
+                  FailureTolerant, SevSnpReported, Durable, EvictionProtected, ServicesReady, Progressing, Reconciling and
+                  Stalled. OperatorMemberUsable is present only if the spec configures an operator member.'
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

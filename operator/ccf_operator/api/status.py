@@ -198,8 +198,8 @@ class NetworkStatus(StatusModel):
         default_factory=list,
         description="Conditions of the network: Ready, QuorumHealthy, Recoverable, LedgersIntact, RecoveryInProgress, "
         "GovernanceRequired, ServiceIdentityChanged, CertificatesExpiring, VolumeFilling, VolumesExpanding, "
-        "VersionOutdated, FailureTolerant, SevSnpReported, ServicesReady, Progressing, Reconciling and Stalled. "
-        "OperatorMemberUsable is present only if the spec configures an operator member.",
+        "VersionOutdated, FailureTolerant, SevSnpReported, Durable, EvictionProtected, ServicesReady, Progressing, "
+        "Reconciling and Stalled. OperatorMemberUsable is present only if the spec configures an operator member.",
         json_schema_extra={"x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["type"]},
     )
     obstacles: list[Obstacle] = Field(

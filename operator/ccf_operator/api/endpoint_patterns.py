@@ -61,7 +61,8 @@ def pattern_problems(interfaces: Sequence[ExtraInterface]) -> Iterator[str]:
 
 def _count_states(pattern: str, limit: int) -> int:
     """Return an upper bound for the states of the compiled pattern. Raises ValueError if it is invalid or too large."""
-    if not re.fullmatch(SYNTAX, pattern):
+    parsed = re.match(SYNTAX, pattern)  # `fullmatch` would backtrack exponentially over sets such as [a-].
+    if parsed is None or parsed.end() < len(pattern):
         raise ValueError(FIX)
     states = 3
     operand_start = states

@@ -34,6 +34,10 @@ def test_pattern_that_does_not_compile_is_found(pattern):
     assert list(unusable_patterns(["/app/.*", pattern, "/node/.*"])) == [1]
 
 
+def test_check_ends_for_many_ambiguous_sets_before_a_fault():
+    assert list(unusable_patterns(["[a-]" * 60 + "{id}"])) == [0]
+
+
 def test_patterns_of_an_interface_share_the_size_limit():
     large = f"({'a' * 60}){{1000}}"
     assert list(unusable_patterns([large, large, "/node/.*"])) == [1]

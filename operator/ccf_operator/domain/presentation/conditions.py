@@ -146,8 +146,8 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.READY,
         "The service is open, as many nodes serve clients as `spec.nodes` requests, and the needed Services work. "
-        "A standby is ready while it follows the archive.",
-        "the reasons above",
+        "A standby is ready while it follows the archive, unless its promotion needs a refused Secret.",
+        "the reasons above, or `SecretNotAllowed`",
     ),
     ConditionMeaning(
         ConditionType.RECONCILING,
@@ -368,6 +368,10 @@ def _progress(context: ReadOnlyContext, unusable: list[Obstacle]) -> dict[Condit
     health = _health(status, missing=missing)
     waiting = ConditionState(True, reason, with_next_step(served, status.next_step))
     ready = ConditionState((running and not missing) or status.reason == Reason.FOLLOWING, reason, served)
+    if status.reason == Reason.FOLLOWING and (refused := _refused_secrets(context)) is not None:
+        ready = refused
+        health = Health.PERSON
+        waiting = refused._replace(status=True)
     if unusable:
         unavailable = _services(context, unusable)._replace(reason=Reason.SERVICE_UNAVAILABLE.value)
         ready = unavailable if ready.status else ready
@@ -524,6 +528,15 @@ def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
     )
 
 
+def _refused_secrets(context: ReadOnlyContext) -> ConditionState | None:
+    """Return a False condition if a recovery or a standby's promotion needs a Secret that is not allowed."""
+    secrets = refused_for_ccf(context.observation, context.node_spec)
+    if context.status.archive is not None:  # A site must claim its archive.
+        secrets += refused_for_archive(context.observation)
+    message = f"{describe_refused(secrets)} A recovery needs them. Allow them, or remove the references."
+    return ConditionState(False, ObstacleReason.SECRET_NOT_ALLOWED, message) if secrets else None
+
+
 def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> ConditionState:
     status = context.status
     if deletion is not None:
@@ -552,12 +565,8 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
         return ConditionState(False, "LedgersIncomplete", describe_backfills(status) or message)
     if (problem := opening_problem(context)) is not None:
         return ConditionState(False, MEMBERS_CANNOT_OPEN, problem)
-    secrets = refused_for_ccf(context.observation, context.node_spec)
-    if status.archive is not None:  # A site must claim its archive.
-        secrets += refused_for_archive(context.observation)
-    if secrets:
-        message = f"{describe_refused(secrets)} A recovery needs them. Allow them, or remove the references."
-        return ConditionState(False, ObstacleReason.SECRET_NOT_ALLOWED, message)
+    if (refused := _refused_secrets(context)) is not None:
+        return refused
     if (unchecked := summarize_unchecked(context)) is not None:
         return unchecked
     not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")

@@ -37,6 +37,7 @@ from ccf_operator.domain.nodes.termination import (
     found_no_snapshot,
     missing_bytes,
 )
+from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.placement.arrivals import has_placement_failed
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
@@ -79,8 +80,8 @@ class JoinerState(Enum):
     """The pod was rejected or evicted, the joiner does not respond, and the kubelet has reported no termination."""
     WRONG_SUFFIX = auto()
     """The joiner waits for a DNS record under a suffix that the spec no longer has. The record may never appear."""
-    WRONG_SIDECAR = auto()
-    """A rollout waits for the joiner's Pending pod, and the spec has changed. Its sidecar may never start."""
+    HELD_AND_OUTDATED = auto()
+    """A rollout holds the joiner back because its pod is Pending or it fails requests, and the spec has changed."""
     OUTDATED = auto()
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
@@ -141,7 +142,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.POD_GONE: Consequence(StopReason.POD_GONE, "The pod was removed before the operator saw it terminate."),
     JoinerState.POD_OVER: Consequence(StopReason.POD_OVER, "{why}"),
     JoinerState.WRONG_SUFFIX: Consequence(StopReason.NOT_NEEDED),
-    JoinerState.WRONG_SIDECAR: Consequence(StopReason.NOT_NEEDED),
+    JoinerState.HELD_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
     JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
@@ -183,8 +184,8 @@ def judge_joiner(
             return hopeless
         if _awaits_wrong_suffix(context, record):
             return JoinerState.WRONG_SUFFIX, ""
-        if _awaits_wrong_sidecar(context, record):
-            return JoinerState.WRONG_SIDECAR, ""
+        if _is_held_and_outdated(context, record):
+            return JoinerState.HELD_AND_OUTDATED, ""
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
     elif _has_target_ended(context.status, record):
@@ -209,10 +210,11 @@ def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return is_waiting and record.dns_suffix not in (context.spec.dns_suffix, context.node_spec.dns_suffix)
 
 
-def _awaits_wrong_sidecar(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a joiner's Pending pod is outdated. A joiner that the members may be trusting does not count."""
+def _is_held_and_outdated(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a joiner that a rollout holds back is outdated. The members are not asked to trust it."""
     before = context.observation.status.rollout
-    is_held = before is not None and record.node_id in before.waiting and runs_in_pending_pod(context, record)
+    is_faulty = runs_in_pending_pod(context, record) or cannot_report_state(context.status, record.name)
+    is_held = before is not None and record.node_id in before.waiting and is_faulty
     return is_held and not matches_wanted_spec(context, record)
 
 

@@ -36,6 +36,11 @@ def overdue_answers(status: NetworkStatus, now: datetime) -> list[UnexpectedAnsw
     return [one for one in status.unexpected_answers if now - one.since >= REPORTED_AFTER]
 
 
+def cannot_report_state(status: NetworkStatus, node: str) -> bool:
+    """Return whether a node fails the most basic request, as it does with an endpoint pattern that does not compile."""
+    return any(answer.node == node and answer.endpoint == "GET /node/state" for answer in status.unexpected_answers)
+
+
 def request_of(endpoint: str) -> NodeRequest | None:
     """Return the request that uses this endpoint, or None if the operator polls it."""
     return next((request for start, request in _REQUESTS.items() if endpoint.startswith(start)), None)

@@ -24,10 +24,12 @@ from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joi
 from ccf_operator.domain.nodes.disruptions import describe_disruption
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
+from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
+from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.domain.refused_secrets import refused_for_nodes
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
@@ -101,7 +103,9 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
-    ids, outgoing = _ids(old), outgoing_nodes(context, observed, old)
+    unprotected = [record for record in context.status.joined_nodes() if runs_in_pending_pod(context, record)]
+    ids = _ids([*old, *unprotected])
+    outgoing = outgoing_nodes(context, observed, old)
     may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
     surge = int(may_begin or _has_surge_node(context, observed))
     if context.spec.rollout.paused:
@@ -183,7 +187,8 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
         return replace(changes, trust=needed)
-    reachable = _ids(tuple(record for record in changes.waiting if not record.awaits_dns))
+    working = (record for record in changes.waiting if not cannot_report_state(context.status, record.name))
+    reachable = _ids(tuple(record for record in working if not record.awaits_dns))
     step = next_replacement(now, reachable, changes.replacement, context.spec.nodes)
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
 

@@ -71,6 +71,8 @@ class NodeOrder:
     """The CCF version in the node's image, or None if it is unknown."""
     peer_versions: frozenset[CCFVersion] = frozenset()
     """The CCF versions of the other live nodes."""
+    fills_vacancy: bool = False
+    """Whether the node joins a service that has fewer healthy nodes than the spec requests."""
 
     @property
     def hands_over(self) -> bool:
@@ -155,6 +157,7 @@ def order(
     sources = file_sources(status, record) if record.command is Command.JOIN else []
     backfill_sources = reversed(sources) if record.backfill is not None else ()
     with_chunks = (one for one in backfill_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
+    healthy = sum(peer.unhealthy is None for peer in status.joined_nodes())
     return NodeOrder(
         platform=platform,
         network=network,
@@ -175,6 +178,7 @@ def order(
             for one in status.nodes
             if one is not record and one.ended is None
         ),
+        fills_vacancy=record.command is Command.JOIN and healthy < spec.nodes,
     )
 
 

@@ -32,7 +32,7 @@ def add_user_parts(pod: dict[str, Any], order: NodeOrder) -> None:
     for volume in map(as_manifest, pods.volumes):
         source = volume.get("secret") or volume.get("configMap")
         is_for_ccf = any(mount.name == volume["name"] for mount in pods.volume_mounts)
-        if source and not is_for_ccf and order.record.attempt is not None:
+        if source and not is_for_ccf and (order.record.attempt is not None or order.fills_vacancy):
             source["optional"] = True  # The kubelet starts no container until it has mounted all volumes.
         body["volumes"].append(volume)
     body["containers"] += (

@@ -6,11 +6,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from additions import PODS
+from ccf_operator.api.node_status import PodState
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.effects import CreateNode, Effect
+from ccf_operator.render.node_spec import order
+from ccf_operator.render.pod import pod as render_pod
+from unit.render.orders import NETWORK, PLATFORM
 from unit.simulation.events import Event, apply_events, events
 from unit.simulation.governed import GovernedHistory, opened
-from unit.simulation.history import History
+from unit.simulation.history import INPUTS, History
 from unit.simulation.platform_events import EXITED, MISSING_SECRET, SLOW_PULL, set_sidecar
 from unit.simulation.running_service import backups, primary, wait
 from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
@@ -95,6 +102,39 @@ def test_unhealthy_node_is_replaced_while_the_rollout_is_stopped() -> None:
     lags(history, slow.pod)
     serves_for(history, minutes=15)
     assert history.trusted() & opened().trusted() == healthy
+
+
+def test_scaling_down_removes_the_pending_pod_and_keeps_the_protected_ones() -> None:
+    history = with_typo()
+    kill(history, backups(history)[0].pod)
+    wait(history, 12)
+    history.spec = history.spec.model_copy(update={"nodes": 1})
+    wait(history, 12)
+    assert (len(history.trusted()), protection(history)) == (1, "Protected")
+
+
+class MissingVolume(GovernedHistory):
+    """No Secret exists. The kubelet starts no container of a pod that requires one as a volume."""
+
+    def carry_out(self, effect: Effect, status: NetworkStatus) -> None:
+        if isinstance(effect, CreateNode) and effect.node not in self.cluster.pods:
+            volumes = render_pod(order(PLATFORM, NETWORK, self.spec, status, INPUTS, effect.node))["spec"]["volumes"]
+            if any("secret" in volume and not volume["secret"].get("optional") for volume in volumes):
+                self.cluster.sticks.append(PodState.ATTACHING)
+        super().carry_out(effect, status)
+
+
+@pytest.mark.parametrize("has_failed_node", [False, True])
+def test_missing_volume_of_a_sidecar_holds_a_rollout_but_no_repair(has_failed_node: bool) -> None:
+    history = MissingVolume()
+    history.run_to_completion()
+    before = history.trusted()
+    history.spec = history.spec.model_copy(update={"pods": history.spec.pods.model_validate(PODS)})
+    wait(history)
+    if has_failed_node:
+        kill(history, backups(history)[0].pod)
+    wait(history, 12)
+    assert (history.status.ready_nodes, len(history.trusted() - before)) == ("3/3", int(has_failed_node))
 
 
 def test_drain_finishes_while_the_rollout_is_stopped() -> None:

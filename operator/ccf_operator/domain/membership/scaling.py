@@ -26,6 +26,7 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.ownership import UnrecordedNodes
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
+from ccf_operator.domain.nodes.sidecars import may_await_sidecar_volume
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
@@ -84,7 +85,7 @@ def scale(
     unrecorded = unrecorded_nodes(context, observed)
     unknown = len(unrecorded.own | unrecorded.unidentified)
     there = len(living) + unknown
-    untried = [r for r in joiners if _is_untried(context, r)]
+    untried = [r for r in joiners if _is_untried(context, r) or may_await_sidecar_volume(context, r)]
     missing = context.spec.nodes - there - (len(joiners) - len(untried))
     retired = frozenset(r.name for r in context.status.live_nodes() if r.joined_at and r.node_id not in trusted)
     if missing > 0:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, LabelPod, StopSidecars
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
@@ -37,6 +38,15 @@ def sidecar_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         has_left = record.ended is not None or (record.stop is not None and pod.deleting)
         if ignores_readiness and has_left and labels.TRAFFIC in pod.labels:
             yield LabelPod(pod.name, pod.uid, ((labels.TRAFFIC, None),))
+
+
+def may_await_sidecar_volume(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+    """Return whether a joiner from before a node's failure may wait for a volume that a new joiner would not need."""
+    pods = context.spec.pods
+    for_ccf = {mount.name for mount in pods.volume_mounts}
+    has_volume = any(volume.empty_dir is None and volume.name not in for_ccf for volume in pods.volumes)
+    failures = (record.ended.at for record in context.status.nodes if record.joined_at and record.ended)
+    return has_volume and joiner.state is PodState.ATTACHING and any(joiner.planned_at < at for at in failures)
 
 
 def describe_idle_containers(pod: PodView) -> str:

@@ -52,7 +52,7 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
     page = Reading("operate/upgrade-the-operator.md", __file__)
     named = os.environ.get("EARLIER_OPERATOR")
     version = json.loads(environment.setting.kubectl.run("get", "--raw=/version"))["gitVersion"]
-    checkout = Path(named) if named else unpack(latest_release_for(int(version.split(".")[1])), tmp_path)
+    checkout = Path(named) if named else unpack(latest_release_for(version), tmp_path)
     spec = OLD_RELEASE_SPEC if named else {}
     bank, recovering = network(spec=spec), network(name="mill", nodes=1, spec=spec)
     try:

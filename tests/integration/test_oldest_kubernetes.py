@@ -29,7 +29,8 @@ from unit.render import orders
 
 OLDEST = re.search(r"1\.\d+", yaml.safe_load((CHART / "Chart.yaml").read_text())["kubeVersion"])[0]
 VERSION = os.environ.get("KUBERNETES_VERSION") or OLDEST
-MINOR = int(VERSION.split(".")[1])
+COSTLIEST = os.environ.get("KUBERNETES_VERSION") or "1.33"
+"""It charges for CEL's quantity functions, unlike 1.29, and ignores the maxLength of a quantity, unlike 1.34."""
 
 IMAGE = "example.test/operator:1"
 BUCKET = {"s3": {"bucket": "ledgers", "credentialsSecretRef": {"name": "keys"}}}
@@ -42,11 +43,12 @@ SPECS = (
 
 
 @pytest.fixture
-def cluster(tmp_path):
+def cluster(request, tmp_path):
+    version = getattr(request, "param", VERSION)
     if shutil.which("micromamba") is None:
-        pytest.skip(f"micromamba is not installed, so the tests cannot install Kubernetes {VERSION} from conda-forge")
-    with running(cluster_binaries(VERSION), tmp_path / "cluster", OPERATOR_USER) as started:
-        assert json.loads(kubectl(started, "get", "--raw=/version"))["gitVersion"].startswith(f"v1.{MINOR}.")
+        pytest.skip(f"micromamba is not installed, so the tests cannot install Kubernetes {version} from conda-forge")
+    with running(cluster_binaries(version), tmp_path / "cluster", OPERATOR_USER) as started:
+        assert version in json.loads(kubectl(started, "get", "--raw=/version"))["gitVersion"]
         yield started
 
 
@@ -126,7 +128,7 @@ def test_charts_install_and_every_kind_of_pod_is_admitted_with_all_its_fields(cl
 
 
 def test_upgrade_from_the_latest_release_keeps_a_network_editable(cluster, helm, tmp_path):
-    install_charts(cluster, helm, unpack(latest_release_for(MINOR), tmp_path, "charts") / "charts")
+    install_charts(cluster, helm, unpack(latest_release_for(VERSION), tmp_path, "charts") / "charts")
     resources = {"requests": {"cpu": ".5", "memory": "1e8"}, "limits": {"cpu": 1}}
     [before] = create(cluster, [minimal(pods={"helperResources": resources})])
 
@@ -137,6 +139,7 @@ def test_upgrade_from_the_latest_release_keeps_a_network_editable(cluster, helm,
     assert after["spec"] == before["spec"] | {"nodes": 5}
 
 
+@pytest.mark.parametrize("cluster", sorted({VERSION, COSTLIEST}), indirect=True)
 def test_install_manifest_is_accepted_and_its_crd_validates_quantities(cluster):
     kubectl(cluster, "apply", "--server-side", "-f", "-", stdin=install_manifest.build(IMAGE))
     cluster.wait_for_resources(labels.PLURAL)

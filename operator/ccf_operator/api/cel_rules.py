@@ -90,8 +90,11 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
     )
 
 
-_IS_AMOUNT = Rule("type(self) == string ? isQuantity(self) : self >= 0", "Use a quantity such as 500m, 2 or 256Mi.")
-"""Adds a readable message to the field's `pattern`, and checks integers."""
+_IS_AMOUNT = Rule("type(self) == string ? !self.endsWith('B') : self >= 0", "Use a quantity such as 500m, 2 or 256Mi.")
+"""The field's `pattern` checks strings. This checks integers, and adds a readable message for units such as GB.
+
+`isQuantity` would exceed the cost budget of Kubernetes 1.30 to 1.33.
+"""
 
 
 def _request_within_limit(field: str, name: str) -> Rule:

@@ -6,38 +6,11 @@ from datetime import timedelta
 
 import pytest
 
-from unit.simulation.governed import GovernedHistory, opened
+from unit.simulation.governed import opened
 from unit.simulation.kubernetes_model import CRASHING_IMAGE
 from unit.simulation.platform_events import BROKEN_IMAGE
-from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, names
-
-
-def trusted_and_alive(history: GovernedHistory) -> int:
-    leader = history.leader()
-    assert leader is not None
-    return sum(p.alive and p.node_id in leader.nodes() for p in history.ccf.processes.values())
-
-
-def drain(history: GovernedHistory, machine: str, *, least: int) -> timedelta:
-    """Evict all pods of a host, and return how long that took.
-
-    Clients write throughout, and the number of trusted, running nodes must never fall below `least`.
-    """
-    began = history.now
-    history.cluster.machines[machine].cordoned = True
-    history.reconcile()  # Until the operator sees the cordon, one node of three can be evicted.
-    for _ in range(200):
-        pods = [pod for pod in history.cluster.pods.values() if pod.machine == machine]
-        if not pods:
-            return history.now - began
-        for pod in pods:
-            if not pod.deleting:
-                history.evict(pod.name)
-        history.pass_time(5)
-        history.reconcile()
-        assert_writes_commit(history)
-        assert trusted_and_alive(history) >= least
-    raise AssertionError(history.status.message)
+from unit.simulation.replacements import drain
+from unit.simulation.scenarios import heal_and_assert_healthy, names
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 5])

@@ -8,8 +8,8 @@ from unit.simulation.ccf_model import Process
 from unit.simulation.governed import GovernedHistory
 from unit.simulation.kubernetes_model import Pod
 from unit.simulation.platform_events import PLATFORM
+from unit.simulation.replacements import serves_until_rolled_out
 from unit.simulation.running_service import wait
-from unit.simulation.test_rollouts import serves_until_rolled_out
 
 
 class BrokenJoiner(GovernedHistory):

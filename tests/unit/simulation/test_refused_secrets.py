@@ -13,7 +13,6 @@ from unit.simulation.platform_events import use_secret
 from unit.simulation.running_service import wait
 from unit.simulation.scenarios import has_winner, opened
 from unit.simulation.site_history import active_site
-from unit.simulation.test_standby import health, sites
 from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
 
 
@@ -100,17 +99,6 @@ def test_only_a_site_needs_the_secret_of_its_archive_to_recover(name: str | None
     site.reconcile()
     assert recoverable(site) == expected
     assert "default/bucket" in site.status.message
-
-
-@pytest.mark.parametrize(
-    ("allowed", "expected"), [("*/bucket", "Stalled"), ("*/credentials", "Stalled"), ("*/*", "Ready")]
-)
-def test_standby_is_ready_only_with_the_secrets_that_its_promotion_needs(allowed: str, expected: str) -> None:
-    _, standby = sites()
-    use_secret(standby, used=True)
-    standby.allowed_secrets = AllowedSecrets.parse(allowed)
-    standby.reconcile()
-    assert health(standby) == ("Creating", "Following", expected)
 
 
 def test_previous_revision_with_a_revoked_secret_is_no_fallback() -> None:

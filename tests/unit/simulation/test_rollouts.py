@@ -17,6 +17,7 @@ from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGES, STORAGE_CLASSES
 from unit.simulation.platform_events import BROKEN_IMAGE
+from unit.simulation.replacements import lags, phase_of, recover_without_repairs, serves_for, serves_until_rolled_out
 from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
 
 NEW = IMAGES[1]
@@ -24,20 +25,6 @@ NEW = IMAGES[1]
 
 def images(history: History) -> set[str]:
     return {history.cluster.pods[name].image for name in names(history)}
-
-
-def phase_of(history: History) -> RolloutPhase | None:
-    return history.status.rollout.phase if history.status.rollout is not None else None
-
-
-def serves_until_rolled_out(history: GovernedHistory, passes: int = 300) -> None:
-    """Reconcile until the rollout completes, and check that a client write commits before each reconcile."""
-    for _ in range(passes):
-        assert_writes_commit(history)
-        history.reconcile()
-        if phase_of(history) is RolloutPhase.COMPLETE:
-            return
-    raise AssertionError(history.status.rollout)
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 4, 5])
@@ -127,13 +114,6 @@ def test_node_is_replaced_on_request_and_its_volume_is_not_reused() -> None:
     assert disk not in {history.cluster.pods[name].volume for name in names(history)}
 
 
-def serves_for(history: GovernedHistory, minutes: int) -> None:
-    for _ in range(3 * minutes):
-        history.pass_time(20)
-        assert_writes_commit(history)
-        history.reconcile()
-
-
 def wait_for_new_node(history: GovernedHistory, number: int) -> str:
     """Reconcile until `number` new nodes are trusted, and return the name of the last one."""
     before = history.trusted()
@@ -148,10 +128,6 @@ def wait_for_new_node(history: GovernedHistory, number: int) -> str:
 def runs_out_of_memory(history: History, name: str) -> None:
     history.cluster.pods[name].out_of_memory = True
     kill(history, name)
-
-
-def lags(history: History, name: str) -> None:
-    history.process(name).slow = True
 
 
 @pytest.mark.parametrize("fails", [runs_out_of_memory, lags])
@@ -396,17 +372,6 @@ def opened_with_new_image(image: str) -> GovernedHistory:
     history.spec = history.spec.model_copy(update={"ccf_version": None})
     history.correct_image(image)
     return history
-
-
-def recover_without_repairs(history: History) -> None:
-    """Complete a recovery with only the members' actions. No fault is repaired."""
-    for _ in range(60):
-        history.reconcile()
-        history.accept()
-        history.submit_shares()
-        if history.status.recoveries and history.status.phase is Phase.RUNNING:
-            return
-    raise AssertionError(f"{history.status.phase} {history.status.reason}: {history.status.message}")
 
 
 @pytest.mark.parametrize("image", [BROKEN_IMAGE, CRASHING_IMAGE, REFUSED, UNKNOWN])

@@ -19,11 +19,17 @@ from unit.simulation.events import Event, apply_events, events
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import INPUTS, History
 from unit.simulation.platform_events import EXITED, MISSING_SECRET, SLOW_PULL, set_sidecar
+from unit.simulation.replacements import (
+    drain,
+    lags,
+    phase_of,
+    recover_without_repairs,
+    serves_for,
+    serves_until_rolled_out,
+)
 from unit.simulation.running_service import backups, primary, wait
 from unit.simulation.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
 from unit.simulation.search import SEARCH
-from unit.simulation.test_drains import drain
-from unit.simulation.test_rollouts import lags, phase_of, recover_without_repairs, serves_for, serves_until_rolled_out
 
 
 def protection(history: History) -> str:
@@ -181,4 +187,17 @@ def test_exited_sidecars_are_reported_and_allow_no_eviction() -> None:
 def test_network_becomes_healthy_after_random_sidecar_faults(sequence: list[Event], nodes: int) -> None:
     history = with_typo(nodes)
     apply_events(history, sequence)
+    heal_and_assert_healthy(history)
+
+
+@SEARCH
+@given(sequence=events("passes", "time", "kill", "evict", "nodes", "new image", "accept", "shares", most=12))
+def test_network_becomes_healthy_after_random_faults_while_a_volume_is_missing(sequence: list[Event]) -> None:
+    history = MissingVolume()
+    history.run_to_completion()
+    corrected = history.spec.pods
+    history.spec = history.spec.model_copy(update={"pods": corrected.model_validate(PODS)})
+    wait(history, 2)
+    apply_events(history, sequence)
+    history.spec = history.spec.model_copy(update={"pods": corrected})
     heal_and_assert_healthy(history)

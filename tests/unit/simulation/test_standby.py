@@ -15,11 +15,13 @@ from ccf_operator.contract.volume_annotation import read_annotation, write_annot
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.spec_references import SpecReferences
+from ccf_operator.model.allowed_secrets import AllowedSecrets
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import archive_task_pod
 from unit.simulation.bucket_model import Bucket
 from unit.simulation.ccf_model import last_tx_id
+from unit.simulation.platform_events import use_secret
 from unit.simulation.site_history import Site, active_site
 
 
@@ -91,6 +93,17 @@ def test_standby_reports_that_its_followers_are_refused():
     west.archive_pods.clear()
     west.refused = frozenset({fx.RunArchivePod})
     assert health(run(west)) == ("Creating", "NotFollowing", "Stalled")
+
+
+@pytest.mark.parametrize(
+    ("allowed", "expected"), [("*/bucket", "Stalled"), ("*/credentials", "Stalled"), ("*/*", "Ready")]
+)
+def test_standby_is_ready_only_with_the_secrets_that_its_promotion_needs(allowed: str, expected: str) -> None:
+    _, standby = sites()
+    use_secret(standby, used=True)
+    standby.allowed_secrets = AllowedSecrets.parse(allowed)
+    standby.reconcile()
+    assert health(standby) == ("Creating", "Following", expected)
 
 
 def test_standby_probes_its_image_even_without_the_files_of_a_new_service():

@@ -77,7 +77,10 @@ class Routes:
         try:
             return await stack.enter_async_context(self._kubectl.forward(pod.name, port)), stack
         except KubectlFailed as error:
-            raise NoRoute(f"Port forwarding to pod {pod.name} failed: {error}") from error
+            hint = (
+                ". Provide the Secret or image that its sidecar needs, or use --url." if "Pending" in str(error) else ""
+            )
+            raise NoRoute(f"Port forwarding to pod {pod.name} failed: {error}{hint}") from error
 
 
 def _address(pod: Pod, port: int) -> str:

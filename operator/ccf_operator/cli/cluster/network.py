@@ -137,9 +137,16 @@ def _pod(raw: Object) -> Pod:
         raw["metadata"]["uid"],
         pod_address(status),
         (raw.get("spec") or {}).get("nodeName"),
-        status.get("phase") == "Running" and labels.STAGING not in (raw["metadata"].get("labels") or {}),
+        _is_running(status) and labels.STAGING not in (raw["metadata"].get("labels") or {}),
         _helped_network(raw["metadata"]),
     )
+
+
+def _is_running(status: Object) -> bool:
+    if status.get("phase") != "Pending":
+        return status.get("phase") == "Running"
+    containers = status.get("containerStatuses") or ()  # A sidecar that cannot start keeps the pod Pending.
+    return any(container["name"] == "ccf" and "running" in container.get("state", {}) for container in containers)
 
 
 def _helped_network(metadata: Object) -> str | None:

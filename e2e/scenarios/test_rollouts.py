@@ -49,6 +49,16 @@ def test_nodes_are_upgraded_under_load_without_a_manual_step(
     measured("longest pause of commits", f"{bank.writer.longest_pause():.1f} s")
 
 
+def test_recovery_during_a_stopped_rollout_omits_the_mistyped_sidecar(governed: NewNetwork) -> None:
+    bank = governed()
+    before = _change(bank, pods=_with_sidecar(bank, secret="tpyo"))
+    _check_held(bank, before, secret="tpyo")
+    bank.kill(*before)
+    bank.let_members_recover()
+    _check_held(bank, set(bank.trusted()), secret="tpyo")
+    bank.check_nothing_is_missing()
+
+
 def test_a_primary_hands_over_when_its_pod_is_deleted(network: NewNetwork) -> None:
     """The election timeout is longer than the scenario, so only a handover can produce a new primary."""
     bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).open_with_writer()

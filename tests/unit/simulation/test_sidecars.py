@@ -148,9 +148,50 @@ def test_drain_finishes_while_the_rollout_is_stopped() -> None:
     drain(history, history.cluster.pods[backups(history)[0].pod].machine or "", least=2)
 
 
-def test_recovery_proceeds_and_a_rollout_corrects_its_pending_pods() -> None:
+@pytest.mark.parametrize("has_replaced_a_node", [False, True])
+def test_recovery_omits_a_sidecar_that_has_never_started(has_replaced_a_node: bool) -> None:
     history = with_typo()
+    if has_replaced_a_node:
+        kill(history, backups(history)[0].pod)
+        wait(history, 12)
     kill(history)
+    recover_without_repairs(history)
+    wait(history, 12)
+    assert (history.status.reason, protection(history)) == ("RolloutStopped", "Protected")
+    set_sidecar(history, "exporter")
+    serves_until_rolled_out(history)
+
+
+def test_recovery_does_not_complete_the_rollout_of_a_missing_volume() -> None:
+    history = MissingVolume()
+    history.run_to_completion()
+    history.spec = history.spec.model_copy(update={"pods": history.spec.pods.model_validate(PODS)})
+    wait(history)
+    kill(history)
+    recover_without_repairs(history)
+    wait(history)
+    assert (history.status.ready_nodes, phase_of(history)) == ("3/3", RolloutPhase.STARTING_NODE)
+
+
+def test_recovery_keeps_a_new_sidecar_that_has_started() -> None:
+    history = opened()
+    set_sidecar(history, "exporter")
+    while history.trusted() <= opened().trusted() or history.status.fallback is not None:
+        assert phase_of(history) is not RolloutPhase.COMPLETE
+        history.reconcile()
+    kill(history)
+    recover_without_repairs(history)
+    assert {tuple(pod.sidecars) for pod in history.processes()} == {("exporter",)}
+
+
+def test_recovery_proceeds_and_a_rollout_corrects_its_pending_pods() -> None:
+    history = opened()
+    set_sidecar(history, "exporter")
+    serves_until_rolled_out(history)
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    kill(history)
+    wait(history)
+    assert (history.status.recoveries, protection(history)) == (0, "PodNotRunning")
     recover_without_repairs(history)
     wait(history)
     assert [pod.awaits_sidecar for pod in history.processes()] == [True] * 3

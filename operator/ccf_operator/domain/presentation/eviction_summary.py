@@ -5,7 +5,7 @@ from __future__ import annotations
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.sidecars import describe_idle_containers
 from ccf_operator.domain.presentation.message import ConditionState, listed
-from ccf_operator.domain.quorum.eviction_protection import EvictionRisk, eviction_risk
+from ccf_operator.domain.quorum.eviction_protection import EvictionRisk, eviction_risk, runs_in_pending_pod
 from ccf_operator.domain.sentences import join_sentences
 
 _CAUSES = {
@@ -17,7 +17,12 @@ _CAUSES = {
 
 def summarize_evictions(context: ReadOnlyContext) -> ConditionState:
     """Return the EvictionProtected condition. It names all unprotected pods, and explains the most serious cause."""
-    serving = [record for record in context.status.live_nodes() if record.serving and record.stop is None]
+    is_recovering = context.status.attempt is not None  # Its nodes serve the members.
+    serving = [
+        record
+        for record in context.status.live_nodes()
+        if record.stop is None and (record.serving or (is_recovering and runs_in_pending_pod(context, record)))
+    ]
     risks = {record.name: risk for record in serving if (risk := eviction_risk(context, record)) is not None}
     if not risks:
         return ConditionState(True, "Protected") if serving else ConditionState(None, "NotServing")

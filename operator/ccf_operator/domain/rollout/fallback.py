@@ -79,7 +79,7 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     failed, refused = _rollout_failure(context), _refusal(context)
     back = _rollback_revision(context, failed)
     is_relied_on = failed is None and refused is None and _has_joined(context, requested)
-    has_bad_settings = back is not None and _describe_bad_settings(context)
+    has_bad_settings = back is not None and (_describe_bad_settings(context) or _has_untried_sidecar(context, back))
     if status.service.opened_at is None or (is_relied_on and not has_bad_settings):
         return None
     if context.spec.is_confidential and _has_lost_secret(context):  # The previous policy allows no other settings.
@@ -128,8 +128,8 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     """Return the previous revision if new nodes need its settings as well as its image, and otherwise None.
 
     They need the previous settings if the rollout of the spec has failed, or if the spec's settings use a refused
-    Secret, have already failed with the previous image, or do not fit that image. Changing only the image would not
-    help in those cases.
+    Secret, have a sidecar that has never started, have already failed with the previous image, or do not fit that
+    image. Changing only the image would not help in those cases.
     """
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
@@ -138,7 +138,11 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
         return None
     if context.spec.is_confidential:
         return current if _has_policy_text(context, current) else None
-    if failed is not None or refused_for_nodes(context.observation, context.spec):
+    if (
+        failed is not None
+        or refused_for_nodes(context.observation, context.spec)
+        or _has_untried_sidecar(context, current)
+    ):
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
     mixed = with_image(context.spec, current.image, current.command)
@@ -147,6 +151,25 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     return (
         current if has_failed == revision_digest(mixed) or is_other_platform or _unsupported(context, mixed) else None
     )
+
+
+def _has_untried_sidecar(context: ReadOnlyContext, current: CurrentRevision) -> bool:
+    """Return whether the spec adds or changes a sidecar or its volumes, and no node has joined with it running.
+
+    If it cannot start, its pods are Pending. Drains can evict them, and members cannot forward their ports.
+    """
+    pods = context.spec.pods
+    if not pods.sidecars:
+        return False
+    previous = with_settings(context.spec, current.settings).pods
+    new_volumes = {volume.name for volume in pods.volumes if volume not in previous.volumes}
+    mounted = {mount.name for sidecar in pods.sidecars for mount in sidecar.volume_mounts}
+    if all(sidecar in previous.sidecars for sidecar in pods.sidecars) and not new_volumes & mounted:
+        return False
+    joined = [context.pod(record) for record in _joined_nodes(context.status) if record.revision == context.revision]
+    if joined and context.status.fallback is None:  # An earlier reconcile saw one of these pods running.
+        return False
+    return not any(pod is not None and pod.phase == "Running" for pod in joined)
 
 
 def _describe_bad_settings(context: ReadOnlyContext) -> str:

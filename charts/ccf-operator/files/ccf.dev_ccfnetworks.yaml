@@ -2319,7 +2319,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           memory:
                             description: Memory, such as `256Mi`.
@@ -2327,7 +2327,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           ephemeral-storage:
                             description: Local disk space, such as `1Gi`.
@@ -2335,7 +2335,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                       limits:
                         description: Maximum resources that a container can use.
@@ -2347,7 +2347,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           memory:
                             description: Memory, such as `256Mi`.
@@ -2355,7 +2355,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                           ephemeral-storage:
                             description: Local disk space, such as `1Gi`.
@@ -2363,7 +2363,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                             x-kubernetes-validations:
-                            - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                            - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                               message: Use a quantity such as 500m, 2 or 256Mi.
                     x-kubernetes-validations:
                     - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)
@@ -2543,7 +2543,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
                                   description: Memory, such as `256Mi`.
@@ -2551,7 +2551,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
                                   description: Local disk space, such as `1Gi`.
@@ -2559,7 +2559,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                             limits:
                               description: Maximum resources that a container can use.
@@ -2571,7 +2571,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
                                   description: Memory, such as `256Mi`.
@@ -2579,7 +2579,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
                                   description: Local disk space, such as `1Gi`.
@@ -2587,7 +2587,7 @@ spec:
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
                                   x-kubernetes-validations:
-                                  - rule: 'type(self) == string ? !self.endsWith(''B'') : self >= 0'
+                                  - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                           x-kubernetes-validations:
                           - rule: '!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu)

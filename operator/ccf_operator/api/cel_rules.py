@@ -90,11 +90,10 @@ def _for_new_values(valid: str, valid_or_unchanged: str, message: str) -> tuple[
     )
 
 
-_IS_AMOUNT = Rule("type(self) == string ? !self.endsWith('B') : self >= 0", "Use a quantity such as 500m, 2 or 256Mi.")
-"""The field's `pattern` checks strings. This checks integers, and adds a readable message for units such as GB.
-
-`isQuantity` would exceed the cost budget of Kubernetes 1.30 to 1.33.
-"""
+_IS_AMOUNT = Rule("type(self) == string ? isQuantity(self) : self >= 0", "Use a quantity such as 500m, 2 or 256Mi.")
+"""Checks integers, and adds a readable message to the `pattern` that checks strings."""
+_IS_SIZE = Rule("type(self) == string ? !self.endsWith('B') : self >= 0", _IS_AMOUNT.message)
+"""Explains only units such as GB. `isQuantity` for every volume exceeds the cost budget of Kubernetes 1.30 to 1.33."""
 
 
 def _request_within_limit(field: str, name: str) -> Rule:
@@ -294,7 +293,7 @@ _ADDITION_RULES: dict[str, tuple[Rule, ...]] = {
         ),
     ),
     ".spec.pods.volumes[].name": _reserved("ledger", "config", "work"),
-    ".spec.pods.volumes[].emptyDir.sizeLimit": (_IS_AMOUNT,),
+    ".spec.pods.volumes[].emptyDir.sizeLimit": (_IS_SIZE,),
     ".spec.pods.volumeMounts[].mountPath": (
         Rule(
             "!self.matches('^/(ledger|config|work|dev|proc|sys)(/|$)')",

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
-from integration.conftest import CHART, REPOSITORY, Helm
+from integration.conftest import CHART, Helm
 from integration.control_plane import ControlPlane, running
+from released_checkouts import unpack
 
 GROUPS = ["", "apps", "batch", "policy", "networking.k8s.io", "rbac.authorization.k8s.io", "apiextensions.k8s.io"]
 POLICIES = "validatingadmissionpolicies,validatingadmissionpolicybindings"
@@ -50,13 +50,7 @@ class Release:
         return self.directory.name, f"--kubeconfig={self.cluster.kubeconfig}"
 
     def deploy(self, *flags: str, commit: str | None = None) -> str:
-        chart = CHART
-        if commit is not None:
-            archive = subprocess.run(["git", "archive", commit, "charts"], cwd=REPOSITORY, capture_output=True).stdout
-            if not archive:
-                pytest.skip(f"this checkout lacks commit {commit}: fetch its history")
-            subprocess.run(["tar", "-x", f"--one-top-level={commit}"], cwd=self.directory, input=archive, check=True)
-            chart = self.directory / commit / "charts/ccf-operator"
+        chart = CHART if commit is None else unpack(commit, self.directory, "charts") / "charts/ccf-operator"
         return self.helm("upgrade", "--install", *self.target, str(chart), "--set=crd.install=false", *flags)
 
     def manages_policies(self) -> bool:

@@ -61,6 +61,7 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
         bank.open_with_writer()
         recovering.open().write()
         recovering.kill(*recovering.trusted())
+        recovering.approve_if_required()  # A single node of some CCF versions can report a commit before it writes it.
         chosen = recovering.wait_for_winner()
         pods = bank.uids()
 

@@ -4,7 +4,10 @@ SHELL := bash
 .DELETE_ON_ERROR:
 .PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
-PYTHON ?= python3
+# Prefer the distribution's Python if it has the version of `python3` and can create a virtual environment. It is an
+# optimized build, so the tests run faster than on a default build of pyenv.
+venv_version = $$($(1) -c 'import ensurepip, sys; print(sys.version_info[:2])' 2>/dev/null || echo $(1))
+PYTHON ?= $(shell [ "$(call venv_version,/usr/bin/python3)" = "$(call venv_version,python3)" ] && echo /usr/bin/python3 || echo python3)
 VENV := .venv
 BIN := $(VENV)/bin
 # SUITE=quick, slow or extended limits a level to the tests of `make test`, `make test-slow` or `make test-extended`.
@@ -227,7 +230,7 @@ $(STAMP): requirements-dev.lock pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is required."; exit 1; }
 	@$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || { apt-get update -q && apt-get install -yq python3-venv; } \
 		|| { echo "Python's venv module is required. On Debian or Ubuntu, install the package python3-venv."; exit 1; }
-	$(PYTHON) -m venv $(VENV)
+	$(BIN)/pip --version >/dev/null 2>&1 || $(PYTHON) -m venv $(VENV)
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@rm -f $(VENV)/.installed-*

@@ -54,6 +54,16 @@ async def test_a_reachable_pod_ip_is_used_directly(tmp_path: Path, monkeypatch: 
             await found.to(pod("127.0.0.1"), 1)
 
 
+@pytest.mark.parametrize("phase", ["Pending", "Failed"])
+async def test_url_is_suggested_only_for_a_pending_pod(tmp_path, monkeypatch, phase):
+    refusal = f"error: unable to forward port because pod is not running. Current status={phase}"
+    program = kubectl(tmp_path, monkeypatch, f"#!/bin/sh\necho '{refusal}' >&2\nexit 1\n")
+    async with routes(program, Route.AUTO) as found:
+        with pytest.raises(NoRoute) as failed:
+            await found.to(pod(None), 8443)
+    assert ("--url" in str(failed.value)) == (phase == "Pending")
+
+
 async def test_port_forwarding_is_the_fallback_and_stops_on_exit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -11,13 +11,14 @@ from unit.cli.phases import WORLDS, observe
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])
-def test_status_shows_the_warning_only_for_an_outdated_version(status: str) -> None:
+@pytest.mark.parametrize(("kind", "problem"), [("VersionOutdated", "True"), ("EvictionProtected", "False")])
+def test_status_warns_only_if_the_condition_reports_a_problem(kind: str, problem: str, status: str) -> None:
     observed = observe(WORLDS["running"]())
     condition = Condition(
-        type="VersionOutdated", status=status, reason="Any", message="MESSAGE", last_transition_time=observed.now
+        type=kind, status=status, reason="Any", message="MESSAGE", last_transition_time=observed.now
     )
     network = replace(observed.network, status=observed.network.status.model_copy(update={"conditions": [condition]}))
     console = plain(80)
     with console.capture() as captured:
         console.print(screen(network, {}, observed.now))
-    assert ("MESSAGE" in captured.get()) == (status == "True")
+    assert ("MESSAGE" in captured.get()) == (status == problem)

@@ -12,6 +12,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.contract.layout import CCF
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.pod_address import pod_address
@@ -146,7 +147,7 @@ def _is_running(status: Object) -> bool:
     if status.get("phase") != "Pending":
         return status.get("phase") == "Running"
     containers = status.get("containerStatuses") or ()  # A sidecar that cannot start keeps the pod Pending.
-    return any(container["name"] == "ccf" and "running" in container.get("state", {}) for container in containers)
+    return any(container["name"] == CCF and "running" in container.get("state", {}) for container in containers)
 
 
 def _helped_network(metadata: Object) -> str | None:

@@ -166,9 +166,10 @@ def rollout_with_progress(
     if context.status.rollout is None or not plan.in_progress:
         return context.status.rollout
     rollout = context.status.rollout.model_copy()
-    rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
     if plan.held_by is not None and not changes.trust:
         rollout.phase, rollout.message = describe_hold(context, plan.held_by)
+    else:
+        rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
     rollout.remove = list(changes.replaced)
     rollout.waiting = [node for node in _ids(changes.waiting) if node not in _ids(changes.trust)]
     rollout.paused = rollout.phase in (RolloutPhase.PAUSED, RolloutPhase.STOPPED)

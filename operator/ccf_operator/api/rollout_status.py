@@ -93,8 +93,8 @@ class Fallback(StatusModel):
     host_data: str | None = Field(default=None, description="Digest of the security policy, if there is one.")
     settings: Internal[str | None] = Field(
         default=None,
-        description="Settings from `currentRevision`. They are used if the spec's settings have failed, are refused, "
-        "or have an untried sidecar. If absent, the spec's settings are used.",
+        description="Settings from `currentRevision`. They are used if the spec's settings have failed or are refused. "
+        "If a sidecar is untried, they are the spec's settings without it. If absent, the spec's settings are used.",
     )
     instead_of: Revision = Field(description="The image and the command in the spec.")
     reason: FallbackReason = Field(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Set
+from itertools import product
 from typing import Any
 
 from ccf_operator.api.durability import Durability
@@ -128,6 +129,29 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
         return spec
 
 
+def without_new_sidecars(spec: CCFNetworkSpec, current: CurrentRevision) -> CCFNetworkSpec:
+    """Return the spec without the sidecars that differ from `current`, and without the volumes that only they mount.
+
+    A sidecar also differs if one of its volumes does. If none differs, return `spec` itself.
+    """
+    pods = spec.pods
+    if not pods.sidecars:
+        return spec
+    previous = with_settings(spec, current.settings).pods
+    new_volumes = {volume.name for volume in pods.volumes if volume not in previous.volumes}
+    kept = [
+        sidecar
+        for sidecar in pods.sidecars
+        if sidecar in previous.sidecars and not any(mount.name in new_volumes for mount in sidecar.volume_mounts)
+    ]
+    if kept == pods.sidecars:
+        return spec
+    mounted = {mount.name for sidecar in kept for mount in sidecar.volume_mounts}
+    mounted |= {mount.name for mount in pods.volume_mounts}
+    volumes = [volume for volume in pods.volumes if volume.name in mounted]
+    return spec.model_copy(update={"pods": pods.model_copy(update={"sidecars": kept, "volumes": volumes})})
+
+
 def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
     """Return the digest of all inputs of a first node. The node count and the recovery settings do not count."""
     fields = _node_fields(spec, {"nodes", "recovery", "governance", "services", "network_policy", "restore", "rollout"})
@@ -182,7 +206,7 @@ def spec_of_node(
 
     The result is the current spec with the image, command and policy from the record. If the node belongs to the
     revision `current`, the settings of that revision apply too. If any other input has changed, the result is None,
-    because the record holds only digests of the other inputs.
+    because the record holds only digests of the other inputs. A node may also omit the sidecars that `current` lacks.
 
     A previous operator release recorded no image. For such a record, return the spec unchanged.
     """
@@ -190,9 +214,10 @@ def spec_of_node(
         return spec
     if current is not None and record.revision == current.digest != revision_digest(spec):
         spec = with_settings(spec, current.settings)
-    for version in (spec.ccf_version, None):  # `ccf_version` describes only the spec's current image.
+    sources = [spec] if current is None else [spec, without_new_sidecars(spec, current)]
+    for source, version in product(sources, (spec.ccf_version, None)):  # `ccf_version` describes only the spec's image.
         made_of = {"image": record.image, "command": record.entrypoint, "ccf_version": version}
-        planned = with_policy(spec.model_copy(update=made_of), record.host_data)
+        planned = with_policy(source.model_copy(update=made_of), record.host_data)
         files_match = record.started_from in (None, first_node_digest(planned, inputs))
         if files_match and record.spec_digest == pod_spec_digest(planned):
             return planned

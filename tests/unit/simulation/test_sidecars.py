@@ -18,6 +18,7 @@ from unit.render.orders import NETWORK, PLATFORM
 from unit.simulation.events import Event, apply_events, events
 from unit.simulation.governed import GovernedHistory, opened
 from unit.simulation.history import INPUTS, History
+from unit.simulation.kubernetes_model import CRASHING_IMAGE, IMAGE
 from unit.simulation.platform_events import EXITED, MISSING_SECRET, SLOW_PULL, set_sidecar
 from unit.simulation.replacements import (
     drain,
@@ -171,6 +172,64 @@ def test_recovery_does_not_complete_the_rollout_of_a_missing_volume() -> None:
     recover_without_repairs(history)
     wait(history)
     assert (history.status.ready_nodes, phase_of(history)) == ("3/3", RolloutPhase.STARTING_NODE)
+
+
+def edit(history: History, **fields: object) -> None:
+    history.spec = history.spec.model_validate(history.spec.model_dump(by_alias=True, exclude_defaults=True) | fields)
+    history.generation += 1
+
+
+class NeedsVariable(GovernedHistory):
+    """CCF crashes in a recovery unless its pod has a variable from `spec.env`."""
+
+    def carry_out(self, effect: Effect, status: NetworkStatus) -> None:
+        if status.attempt is not None and isinstance(effect, CreateNode) and effect.node not in self.cluster.pods:
+            planned = order(PLATFORM, NETWORK, self.spec, status, INPUTS, effect.node).spec
+            self.cluster.spoiled = {} if planned.env else {IMAGE: CRASHING_IMAGE}
+        super().carry_out(effect, status)
+
+
+def test_blocked_recovery_uses_a_corrected_setting_while_a_sidecar_is_untried() -> None:
+    history = NeedsVariable()
+    history.run_to_completion()
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    wait(history)
+    kill(history)
+    wait(history, 20)
+    assert history.status.reason == "NothingRecovered"
+    edit(history, env=[{"name": "NEEDED", "value": "1"}])
+    recover_without_repairs(history)
+    assert not any(pod.sidecars for pod in history.processes())
+
+
+def test_recovery_keeps_the_image_and_durability_that_joined_before_the_sidecar_was_added() -> None:
+    history = opened()
+    before = history.trusted()
+    edit(history, image="ccf:8", ccfVersion="7.0.22", storage={"durability": "Synchronous"})
+    while len(history.trusted() - before) < 3:
+        history.reconcile()
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    wait(history, 10)
+    kill(history)
+    recover_without_repairs(history)
+    nodes = history.status.live_nodes()
+    assert {(node.image, node.durability and node.durability.mode) for node in nodes} == {("ccf:8", "Synchronous")}
+    set_sidecar(history, "exporter")
+    serves_until_rolled_out(history)
+
+
+def test_recovery_does_not_restore_a_sidecar_that_was_corrected() -> None:
+    history = GovernedHistory()
+    set_sidecar(history, "exporter", MISSING_SECRET)
+    history.settle()
+    history.open()
+    wait(history, 12)
+    kill(history)
+    set_sidecar(history, "agent")
+    recover_without_repairs(history)
+    assert not any(pod.awaits_sidecar for pod in history.processes())
+    serves_until_rolled_out(history)
+    assert {tuple(pod.sidecars) for pod in history.processes()} == {("agent",)}
 
 
 def test_recovery_keeps_a_new_sidecar_that_has_started() -> None:

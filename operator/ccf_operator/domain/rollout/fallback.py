@@ -43,12 +43,19 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_ccf, refused_for_nodes
 from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
-from ccf_operator.domain.spec_digests import revision_digest, with_image, with_settings
+from ccf_operator.domain.spec_digests import (
+    revision_digest,
+    revision_settings,
+    with_image,
+    with_settings,
+    without_new_sidecars,
+)
 from ccf_operator.model.allowed_secrets import describe_refused
 
 PULLED_WITHIN = timedelta(minutes=2)
 """How long an image may be unavailable before the operator tries another. Registries have brief outages."""
 
+_OMITS_SIDECARS = "New nodes omit the new or changed sidecars until a rollout has started them."
 _RECOVERS = frozenset({CandidateResult.RECOVERED, CandidateResult.SURPASSED})
 _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
@@ -63,6 +70,8 @@ def fallback_events(status: NetworkStatus, before: Fallback | None) -> list[Even
 
 def describe_fallback(fallback: Fallback) -> str:
     """Describe which revision new nodes use instead of the spec's, and why."""
+    if fallback.message == _OMITS_SIDECARS:
+        return fallback.message
     requested, used = fallback.instead_of, fallback.image
     if requested.image == used:
         return f"New nodes use the previous configuration instead of the current spec. {fallback.message}"
@@ -79,9 +88,13 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     failed, refused = _rollout_failure(context), _refusal(context)
     back = _rollback_revision(context, failed)
     is_relied_on = failed is None and refused is None and _has_joined(context, requested)
-    has_bad_settings = back is not None and (_describe_bad_settings(context) or _has_untried_sidecar(context, back))
-    if status.service.opened_at is None or (is_relied_on and not has_bad_settings):
+    has_bad_settings = back is not None and (
+        _describe_bad_settings(context) or (context.spec.is_confidential and _has_untried_sidecar(context, back))
+    )
+    if status.service.opened_at is None:
         return None
+    if is_relied_on and not has_bad_settings:
+        return _sidecar_fallback(context, requested)
     if context.spec.is_confidential and _has_lost_secret(context):  # The previous policy allows no other settings.
         return None
     others = (it for it in _known(status) if it != requested and refused_return(status, it.image) is None)
@@ -94,12 +107,38 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
         image=runs.image,
         command=runs.command,
         host_data=runs.host_data,
-        settings=back.settings if back is not None else None,
+        settings=back.settings if back is not None else _settings_without_untried_sidecars(context),
         instead_of=requested,
         reason=reason,
         message=message,
         failure=_find_failure(context, runs, requested),
     )
+
+
+def _sidecar_fallback(context: ReadOnlyContext, requested: Revision) -> Fallback | None:
+    """Return a fallback that differs from the spec only by omitting untried sidecars, or None if there are none."""
+    settings = _settings_without_untried_sidecars(context)
+    if settings is None:
+        return None
+    return Fallback(
+        image=requested.image,
+        command=requested.command,
+        settings=settings,
+        instead_of=requested,
+        reason=FallbackReason.NOT_TRIED,
+        message=_OMITS_SIDECARS,
+    )
+
+
+def _settings_without_untried_sidecars(context: ReadOnlyContext) -> str | None:
+    """Return the spec's settings without its untried sidecars, or None if no sidecar must be omitted.
+
+    All other settings apply, because a recovery may need them. A security policy allows no such mix.
+    """
+    current = context.status.current_revision
+    if current is None or context.spec.is_confidential or not _has_untried_sidecar(context, current):
+        return None
+    return revision_settings(without_new_sidecars(context.spec, current))
 
 
 def _made_of(source: CCFNetworkSpec | Revision) -> Revision:
@@ -128,8 +167,8 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
     """Return the previous revision if new nodes need its settings as well as its image, and otherwise None.
 
     They need the previous settings if the rollout of the spec has failed, or if the spec's settings use a refused
-    Secret, have a sidecar that has never started, have already failed with the previous image, or do not fit that
-    image. Changing only the image would not help in those cases.
+    Secret, have already failed with the previous image, or do not fit that image. Changing only the image would not
+    help in those cases.
     """
     current, rollout = context.status.current_revision, context.status.rollout
     if current is None or current.digest == context.revision or refused_return(context.status, current.image):
@@ -138,11 +177,7 @@ def _rollback_revision(context: ReadOnlyContext, failed: RolloutFailure | None) 
         return None
     if context.spec.is_confidential:
         return current if _has_policy_text(context, current) else None
-    if (
-        failed is not None
-        or refused_for_nodes(context.observation, context.spec)
-        or _has_untried_sidecar(context, current)
-    ):
+    if failed is not None or refused_for_nodes(context.observation, context.spec):
         return current
     has_failed = rollout.failure.revision if rollout is not None and rollout.failure is not None else None
     mixed = with_image(context.spec, current.image, current.command)
@@ -158,13 +193,7 @@ def _has_untried_sidecar(context: ReadOnlyContext, current: CurrentRevision) -> 
 
     If it cannot start, its pods are Pending. Drains can evict them, and members cannot forward their ports.
     """
-    pods = context.spec.pods
-    if not pods.sidecars:
-        return False
-    previous = with_settings(context.spec, current.settings).pods
-    new_volumes = {volume.name for volume in pods.volumes if volume not in previous.volumes}
-    mounted = {mount.name for sidecar in pods.sidecars for mount in sidecar.volume_mounts}
-    if all(sidecar in previous.sidecars for sidecar in pods.sidecars) and not new_volumes & mounted:
+    if current.digest == context.revision or without_new_sidecars(context.spec, current) is context.spec:
         return False
     joined = [context.pod(record) for record in _joined_nodes(context.status) if record.revision == context.revision]
     if joined and context.status.fallback is None:  # An earlier reconcile saw one of these pods running.

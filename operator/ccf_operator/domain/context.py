@@ -63,7 +63,7 @@ class ReadOnlyContext:
         Recoveries and replacements of failed nodes must not depend on an untested image. So until the spec's image and
         command are known to work, they are replaced here with an image and a command that the network has already run
         (the fallback). The other node settings are also replaced with their previous values if a rollout has failed, or
-        if the new settings do not fit the fallback image.
+        if the new settings do not fit the fallback image. Otherwise, only sidecars that have never started are omitted.
         """
         fallback = self.status.active_fallback
         if fallback is None:

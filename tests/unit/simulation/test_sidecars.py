@@ -179,19 +179,24 @@ def edit(history: History, **fields: object) -> None:
     history.generation += 1
 
 
-class NeedsVariable(GovernedHistory):
-    """CCF crashes in a recovery unless its pod has a variable from `spec.env`."""
+class CrashingSettings(GovernedHistory):
+    """CCF crashes in each new pod for whose spec `crashes` is true."""
+
+    def __init__(self, crashes) -> None:
+        super().__init__()
+        self.crashes_with = lambda _: False
+        self.run_to_completion()
+        self.crashes_with = crashes
 
     def carry_out(self, effect: Effect, status: NetworkStatus) -> None:
-        if status.attempt is not None and isinstance(effect, CreateNode) and effect.node not in self.cluster.pods:
+        if isinstance(effect, CreateNode) and effect.node not in self.cluster.pods:
             planned = order(PLATFORM, NETWORK, self.spec, status, INPUTS, effect.node).spec
-            self.cluster.spoiled = {} if planned.env else {IMAGE: CRASHING_IMAGE}
+            self.cluster.spoiled = {planned.image: CRASHING_IMAGE} if self.crashes_with(planned) else {}
         super().carry_out(effect, status)
 
 
 def test_blocked_recovery_uses_a_corrected_setting_while_a_sidecar_is_untried() -> None:
-    history = NeedsVariable()
-    history.run_to_completion()
+    history = CrashingSettings(lambda spec: history.status.attempt is not None and not spec.env)
     set_sidecar(history, "exporter", MISSING_SECRET)
     wait(history)
     kill(history)
@@ -200,6 +205,30 @@ def test_blocked_recovery_uses_a_corrected_setting_while_a_sidecar_is_untried() 
     edit(history, env=[{"name": "NEEDED", "value": "1"}])
     recover_without_repairs(history)
     assert not any(pod.sidecars for pod in history.processes())
+
+
+@pytest.mark.parametrize("reconciles", [0, 20], ids=["before the recovery", "while it is blocked"])
+def test_recovery_tries_a_new_sidecar_if_ccf_fails_without_it(reconciles: int) -> None:
+    history = CrashingSettings(lambda spec: not spec.pods.sidecars)
+    kill(history)
+    wait(history, reconciles)
+    set_sidecar(history, "agent")
+    wait(history, 20)
+    recover_without_repairs(history)
+    assert {tuple(pod.sidecars) for pod in history.processes()} == {("agent",)}
+
+
+@pytest.mark.parametrize(
+    "crashes", [lambda spec: spec.env, lambda spec: not spec.pods.sidecars], ids=["bad variable", "needed sidecar"]
+)
+@pytest.mark.parametrize("image", [IMAGE, "ccf:8"])
+def test_failed_node_is_replaced_if_the_spec_fails_without_its_new_sidecar(crashes, image: str) -> None:
+    history = CrashingSettings(crashes)
+    kill(history, backups(history)[0].pod)
+    edit(history, image=image, ccfVersion="7.0.22", env=[{"name": "AGENT", "value": "1"}])
+    set_sidecar(history, "agent")
+    serves_for(history, minutes=15)
+    assert history.status.ready_nodes == "3/3"
 
 
 def test_recovery_keeps_the_image_and_durability_that_joined_before_the_sidecar_was_added() -> None:
@@ -300,4 +329,15 @@ def test_network_becomes_healthy_after_random_faults_while_a_volume_is_missing(s
     wait(history, 2)
     apply_events(history, sequence)
     history.spec = history.spec.model_copy(update={"pods": corrected})
+    heal_and_assert_healthy(history)
+
+
+@SEARCH
+@given(sequence=events("passes", "time", "kill", "evict", "nodes", "new image", "accept", "shares", most=12))
+def test_network_becomes_healthy_after_random_faults_while_ccf_needs_a_new_sidecar(sequence: list[Event]) -> None:
+    history = CrashingSettings(lambda spec: spec.env and not spec.pods.sidecars)
+    kill(history, backups(history)[0].pod)
+    edit(history, env=[{"name": "AGENT", "value": "1"}])
+    set_sidecar(history, "agent")
+    apply_events(history, sequence)
     heal_and_assert_healthy(history)

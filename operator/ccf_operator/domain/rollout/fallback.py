@@ -42,6 +42,7 @@ from ccf_operator.domain.nodes.pod_progress import awaits_ccf_image
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_ccf, refused_for_nodes
+from ccf_operator.domain.rollout.failures import describe_failure_to_join
 from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import (
     revision_digest,
@@ -55,7 +56,6 @@ from ccf_operator.model.allowed_secrets import describe_refused
 PULLED_WITHIN = timedelta(minutes=2)
 """How long an image may be unavailable before the operator tries another. Registries have brief outages."""
 
-_OMITS_SIDECARS = "New nodes omit the new or changed sidecars until a rollout has started them."
 _RECOVERS = frozenset({CandidateResult.RECOVERED, CandidateResult.SURPASSED})
 _FAILS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.DAMAGED})
 
@@ -70,9 +70,9 @@ def fallback_events(status: NetworkStatus, before: Fallback | None) -> list[Even
 
 def describe_fallback(fallback: Fallback) -> str:
     """Describe which revision new nodes use instead of the spec's, and why."""
-    if fallback.message == _OMITS_SIDECARS:
-        return fallback.message
     requested, used = fallback.instead_of, fallback.image
+    if requested.image == used and fallback.reason is FallbackReason.NOT_TRIED:
+        return f"New nodes do not use the whole spec yet. {fallback.message}"
     if requested.image == used:
         return f"New nodes use the previous configuration instead of the current spec. {fallback.message}"
     return (
@@ -103,15 +103,16 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     if runs is None:
         return None
     reason, message = _objection(context, requested, failed, refused)
+    reduced = _settings_without_untried_sidecars(context) if back is None else None
     return Fallback(
         image=runs.image,
         command=runs.command,
         host_data=runs.host_data,
-        settings=back.settings if back is not None else _settings_without_untried_sidecars(context),
+        settings=back.settings if back is not None else reduced,
         instead_of=requested,
         reason=reason,
         message=message,
-        failure=_find_failure(context, runs, requested),
+        failure=_find_failure(context, runs, requested) or _failure_without_sidecars(context, runs, reduced),
     )
 
 
@@ -126,8 +127,23 @@ def _sidecar_fallback(context: ReadOnlyContext, requested: Revision) -> Fallback
         settings=settings,
         instead_of=requested,
         reason=FallbackReason.NOT_TRIED,
-        message=_OMITS_SIDECARS,
+        message="They omit the new or changed sidecars until a rollout has started them.",
+        failure=_failure_without_sidecars(context, requested, settings),
     )
+
+
+def _failure_without_sidecars(context: ReadOnlyContext, runs: Revision, settings: str | None) -> FallbackFailure | None:
+    """Return a failure if nodes with these settings could not recover or join. CCF may need an omitted sidecar."""
+    if settings is None:
+        return None
+    status = context.status
+    before = status.fallback
+    if before and (before.made_of, before.settings, before.failure) == (runs, settings, FallbackFailure.GIVES_UP):
+        return before.failure
+    spec = with_image(with_settings(context.spec, settings), runs.image, runs.command)
+    tried = runs.model_copy(update={"digest": revision_digest(spec)})
+    problem = _describe_failed_candidate(status, tried) or describe_failure_to_join(status.join_failures, spec)
+    return FallbackFailure.GIVES_UP if problem else None
 
 
 def _settings_without_untried_sidecars(context: ReadOnlyContext) -> str | None:
@@ -329,7 +345,8 @@ def _objection(
 
 
 def _nodes_with_revision(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:
-    return {r.name: r for r in nodes if (r.image, r.entrypoint, r.host_data) == (of.image, of.command, of.host_data)}
+    alike = (r for r in nodes if (r.image, r.entrypoint, r.host_data) == (of.image, of.command, of.host_data))
+    return {record.name: record for record in alike if of.digest in (None, record.revision)}
 
 
 def _is_unavailable(context: ReadOnlyContext, of: Revision) -> bool:

@@ -231,6 +231,25 @@ def test_failed_node_is_replaced_if_the_spec_fails_without_its_new_sidecar(crash
     assert history.status.ready_nodes == "3/3"
 
 
+@pytest.mark.parametrize("image", [CRASHING_IMAGE, "ccf:mistyped"])
+def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> None:
+    history = CrashingSettings(lambda spec: spec.env and not spec.pods.sidecars)
+    kill(history)
+    edit(history, image=image, ccfVersion="7.0.22", env=[{"name": "AGENT", "value": "1"}])
+    set_sidecar(history, "agent")
+    wait(history, 40)
+    recover_without_repairs(history)
+
+
+def test_repair_tries_a_needed_sidecar_with_the_previous_image() -> None:
+    history = CrashingSettings(lambda spec: spec.env and not spec.pods.sidecars)
+    kill(history, backups(history)[0].pod)
+    edit(history, image="ccf:mistyped", env=[{"name": "AGENT", "value": "1"}])
+    set_sidecar(history, "agent")
+    serves_for(history, minutes=15)
+    assert history.status.ready_nodes == "3/3"
+
+
 def test_recovery_keeps_the_image_and_durability_that_joined_before_the_sidecar_was_added() -> None:
     history = opened()
     before = history.trusted()

@@ -103,16 +103,16 @@ def find_fallback(context: ReadOnlyContext) -> Fallback | None:
     if runs is None:
         return None
     reason, message = _objection(context, requested, failed, refused)
-    reduced = _settings_without_untried_sidecars(context) if back is None else None
+    settings = _settings_for_previous_image(context, runs) if back is None else None
     return Fallback(
         image=runs.image,
         command=runs.command,
         host_data=runs.host_data,
-        settings=back.settings if back is not None else reduced,
+        settings=back.settings if back is not None else settings,
         instead_of=requested,
         reason=reason,
         message=message,
-        failure=_find_failure(context, runs, requested) or _failure_without_sidecars(context, runs, reduced),
+        failure=_find_failure(context, runs, requested) or _failure_with_settings(context, runs, settings),
     )
 
 
@@ -128,11 +128,25 @@ def _sidecar_fallback(context: ReadOnlyContext, requested: Revision) -> Fallback
         instead_of=requested,
         reason=FallbackReason.NOT_TRIED,
         message="They omit the new or changed sidecars until a rollout has started them.",
-        failure=_failure_without_sidecars(context, requested, settings),
+        failure=_failure_with_settings(context, requested, settings),
     )
 
 
-def _failure_without_sidecars(context: ReadOnlyContext, runs: Revision, settings: str | None) -> FallbackFailure | None:
+def _settings_for_previous_image(context: ReadOnlyContext, runs: Revision) -> str | None:
+    """Return the settings without untried sidecars, or with them once CCF has failed without them.
+
+    A sidecar that CCF needs must not depend on the spec's unproven image. Return None if no sidecar is untried.
+    """
+    reduced = _settings_without_untried_sidecars(context)
+    if reduced is None:
+        return None
+    whole = revision_settings(context.spec)
+    before = context.status.fallback
+    has_failed_earlier = before is not None and before.settings == whole
+    return whole if has_failed_earlier or _failure_with_settings(context, runs, reduced) else reduced
+
+
+def _failure_with_settings(context: ReadOnlyContext, runs: Revision, settings: str | None) -> FallbackFailure | None:
     """Return a failure if nodes with these settings could not recover or join. CCF may need an omitted sidecar."""
     if settings is None:
         return None

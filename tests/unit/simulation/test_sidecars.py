@@ -250,6 +250,19 @@ def test_repair_tries_a_needed_sidecar_with_the_previous_image() -> None:
     assert history.status.ready_nodes == "3/3"
 
 
+def test_recovery_tries_a_new_sidecar_if_the_winner_crashes_without_it() -> None:
+    history = opened()
+    kill(history)
+    set_sidecar(history, "agent")
+    wait(history)
+    winner = history.cluster.pods[history.status.attempt.winner.node]
+    winner.image = CRASHING_IMAGE
+    kill(history)
+    wait(history)
+    recover_without_repairs(history)
+    assert {tuple(pod.sidecars) for pod in history.processes()} == {("agent",)}
+
+
 def test_recovery_keeps_the_image_and_durability_that_joined_before_the_sidecar_was_added() -> None:
     history = opened()
     before = history.trusted()

@@ -157,7 +157,15 @@ def _failure_with_settings(context: ReadOnlyContext, runs: Revision, settings: s
     spec = with_image(with_settings(context.spec, settings), runs.image, runs.command)
     tried = runs.model_copy(update={"digest": revision_digest(spec)})
     problem = _describe_failed_candidate(status, tried) or describe_failure_to_join(status.join_failures, spec)
-    return FallbackFailure.GIVES_UP if problem else None
+    return FallbackFailure.GIVES_UP if problem or _has_winner_crashed(status, tried) else None
+
+
+def _has_winner_crashed(status: NetworkStatus, of: Revision) -> bool:
+    """Return whether CCF failed on a winner with this revision, for example while it read the private ledger."""
+    if status.attempt is None or status.attempt.winner is None:
+        return False
+    record = _nodes_with_revision(status.nodes, of).get(status.attempt.winner.node)
+    return record is not None and _has_crashed(record)
 
 
 def _settings_without_untried_sidecars(context: ReadOnlyContext) -> str | None:

@@ -94,7 +94,8 @@ class Fallback(StatusModel):
     settings: Internal[str | None] = Field(
         default=None,
         description="Settings from `currentRevision`. They are used if the spec's settings have failed or are refused. "
-        "If a sidecar is untried, they are the spec's settings without it. If absent, the spec's settings are used.",
+        "If a sidecar is untried, they are the spec's settings, at first without it. If absent, the spec's settings "
+        "are used.",
     )
     instead_of: Revision = Field(description="The image and the command in the spec.")
     reason: FallbackReason = Field(

@@ -56,12 +56,14 @@ def test_refused_edit_is_reported_and_replaces_no_node() -> None:
     assert not is_replacement_possible(ReadOnlyContext(history.observe(), history.status))
 
 
-def test_recovery_after_a_refused_edit_uses_the_previous_revision() -> None:
+def test_recovery_after_a_refused_edit_uses_the_previous_revision(wording) -> None:
     history = with_refused_edit()
     kill_all(history)
     wait_for_choice(history)
     assert has_winner(history)
     assert {record.revision for record in history.status.live_nodes()} == {history.status.current_revision.digest}
+    assert history.status.fallback.message == wording
+    assert history.status.fallback.message in history.status.message
 
 
 def test_revoked_secret_stops_no_node_but_the_network_is_not_recoverable() -> None:

@@ -239,6 +239,7 @@ def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> 
     set_sidecar(history, "agent")
     wait(history, 40)
     recover_without_repairs(history)
+    assert {(pod.image, *pod.sidecars) for pod in history.processes()} == {(IMAGE, "agent")}
 
 
 def test_repair_tries_a_needed_sidecar_with_the_previous_image() -> None:

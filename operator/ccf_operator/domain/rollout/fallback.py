@@ -6,7 +6,7 @@ that has lost its quorum or a node cannot wait, so its new nodes use the fallbac
 already run.
 
 If the fallback no longer starts, the operator tries the spec's image, which may have been changed for exactly that
-reason.
+reason. Likewise, the fallback omits a sidecar that has never started, unless CCF fails without it.
 
 A confidential network treats its security policy like its image. It falls back to the whole previous revision, because
 a policy allows only the image and the settings that it was generated for.
@@ -242,7 +242,7 @@ def _has_untried_sidecar(context: ReadOnlyContext, current: CurrentRevision) -> 
 def _describe_bad_settings(context: ReadOnlyContext) -> str:
     """Describe why the operator refuses the spec's settings. The result is empty if it does not."""
     if secrets := refused_for_nodes(context.observation, context.spec):
-        return describe_refused(secrets)
+        return f"{describe_refused(secrets)} Allow or remove them, so that your other changes can apply."
     return " ".join(map(str, _unsupported(context, context.spec)))
 
 

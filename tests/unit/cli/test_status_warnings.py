@@ -14,9 +14,7 @@ from unit.cli.phases import WORLDS, observe
 @pytest.mark.parametrize(("kind", "problem"), [("VersionOutdated", "True"), ("EvictionProtected", "False")])
 def test_status_warns_only_if_the_condition_reports_a_problem(kind: str, problem: str, status: str) -> None:
     observed = observe(WORLDS["running"]())
-    condition = Condition(
-        type=kind, status=status, reason="Any", message="MESSAGE", last_transition_time=observed.now
-    )
+    condition = Condition(type=kind, status=status, reason="Any", message="MESSAGE", last_transition_time=observed.now)
     network = replace(observed.network, status=observed.network.status.model_copy(update={"conditions": [condition]}))
     console = plain(80)
     with console.capture() as captured:

@@ -4,10 +4,7 @@ SHELL := bash
 .DELETE_ON_ERROR:
 .PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
-# Prefer the distribution's Python if it has the version of `python3` and can create a virtual environment. It is an
-# optimized build, so the tests run faster than on a default build of pyenv.
-venv_version = $$($(1) -c 'import ensurepip, sys; print(sys.version_info[:2])' 2>/dev/null || echo $(1))
-PYTHON ?= $(shell [ "$(call venv_version,/usr/bin/python3)" = "$(call venv_version,python3)" ] && echo /usr/bin/python3 || echo python3)
+PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 # SUITE=quick, slow or extended limits a level to the tests of `make test`, `make test-slow` or `make test-extended`.

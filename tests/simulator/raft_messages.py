@@ -98,7 +98,7 @@ def decode(data: bytes) -> Message:
         if offset != len(data):
             raise BadMessage(f"{len(data)} bytes where {offset} are told")
         return _build(kind, fields, tuple(entries))
-    except (struct.error, KeyError, TypeError, json.JSONDecodeError, UnicodeDecodeError) as error:
+    except (struct.error, KeyError, TypeError, ValueError) as error:
         raise BadMessage(str(error)) from error
 
 

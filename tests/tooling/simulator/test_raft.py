@@ -3,7 +3,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from simulator.kv import TxID
@@ -443,6 +443,7 @@ class TestMessages:
             assert decode(encode(message)) == message
 
     @given(st.binary(max_size=60), st.integers(0, 40), st.booleans())
+    @example(b"\x02[]", 3, False)
     def test_corrupted_message_is_decoded_or_raises_bad_message(self, noise: bytes, at: int, replaced: bool) -> None:
         good = encode(AppendEntries(4, TxID(3, 7), TxID(4, 8), 5, (b"entry",)))
         data = good[:at] + noise + (good[at:] if replaced else b"")

@@ -8,6 +8,7 @@ import secrets
 from collections.abc import Iterator
 
 import pytest
+from hypothesis import settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants
 
@@ -16,6 +17,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "component: a test in tests/unit that is too slow for `make unit`")
     config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
     if "CCF_SOAK" not in os.environ:
+        settings.register_profile("repeatable", derandomize=True, deadline=None)
+        settings.load_profile("repeatable")
         _ignore_local_constants()
 
 

@@ -1,4 +1,4 @@
-"""The examples of a derandomized Hypothesis test do not depend on the modules that the process has imported."""
+"""The examples of a Hypothesis test depend neither on the run nor on the modules that the process has imported."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 def _examples():
     drawn = []
 
-    @settings(derandomize=True, max_examples=20, deadline=None)
+    @settings(max_examples=20)
     @given(st.lists(st.integers(10**6, 10**7), min_size=20))
     def draw(numbers):
         drawn.append(numbers)

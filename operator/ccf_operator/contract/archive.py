@@ -56,6 +56,8 @@ class ArchiveOrder(ApiModel):
     versions: LedgerVersions | None = None
     fenced_epoch: int | None = None
     """The epoch in which an administrator confirmed that the owner is fenced."""
+    fenced_at: datetime | None = None
+    """When the administrator confirmed that."""
     to_site: str | None = None
     tx_id: RecordedTxID | None = None
     """The signature at which a handed-over ledger must end."""
@@ -85,6 +87,7 @@ class Result(StrEnum):
     WORKING = "Working"
     DONE = "Done"
     SUPERSEDED = "Superseded"
+    EXPIRED = "Expired"
     FAILED = "Failed"
     DAMAGED = "Damaged"
     NO_CONDITIONAL_WRITES = "NoConditionalWrites"
@@ -101,6 +104,10 @@ class ArchiveReport(ApiModel):
     tx_id: RecordedTxID | None = None
     recovery_count: int | None = None
     archived_at: datetime | None = None
+    served_at: datetime | None = None
+    """When the owner last confirmed that its service has a quorum. Release 0.3.0 confirms nothing."""
+    is_copy: bool | None = None
+    """Whether that confirmation was written for another bucket or prefix."""
     lag_seconds: float | None = None
     """For how long the oldest known transaction that this pod has not processed has been waiting."""
     stopped_by: int | None = None

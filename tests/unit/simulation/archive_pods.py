@@ -10,7 +10,7 @@ from datetime import datetime
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
-from ccf_operator.backup.archive.records import Handover, Head, Segment
+from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result, Task
@@ -45,7 +45,10 @@ def store_chunks(connection: Connection, ledger: Log) -> Manifest:
 def read_ledger(connection: Connection, log: ArchiveLog, head: Head) -> Log:
     """Return the ledger that an archive has in the state `head`."""
     manifest = log.manifest(head)
-    ledger = pickle.loads(connection.get(f"files/{manifest.chunks[0].digest}", "").bytes()) if manifest else []
+    try:
+        ledger = pickle.loads(connection.get(f"files/{manifest.chunks[0].digest}", "").bytes()) if manifest else []
+    except FileNotFoundError as error:
+        raise ArchiveDamaged(f"File {error} is missing.") from error
     for segment, record in log.segments(head):
         if segment.first_seqno > len(ledger) + 1:
             raise Violation(f"the archive has a gap after seqno {len(ledger)}")
@@ -53,6 +56,21 @@ def read_ledger(connection: Connection, log: ArchiveLog, head: Head) -> Log:
     if ledger and (service_of(ledger), last_tx_id(ledger)) != (head.service, head.tx_id):
         raise Violation(f"the archive's ledger ends at {last_tx_id(ledger)} instead of {head.tx_id}")
     return ledger
+
+
+def _check_nothing_is_lost(own: Log, head: Head | None, volume: str) -> None:
+    """Refuse an archive that lacks transactions of a follower's volume, unless a recovery has abandoned them."""
+    if not own:
+        return
+    if head is not None and service_of(own) in head.services:
+        is_continued = service_of(own) != head.service or len(own) <= head.seqno
+    else:
+        is_continued = head is not None and bool(head.abandoned) and own[0].service in head.services
+    if not is_continued:
+        raise ArchiveDamaged(
+            f"The archive does not contain TxID {last_tx_id(own)} of this volume. "
+            f"Correct that, or delete PVC {volume} to discard its data."
+        )
 
 
 class ArchivePod:
@@ -86,14 +104,27 @@ class ArchivePod:
             self._caught_up_at = now
         except Moved:
             return
-        except (StoreFailed, rules.Refused) as error:
+        except (StoreFailed, rules.Refused, ArchiveDamaged) as error:
             report = describe_error(error, self.log.head)
-            if isinstance(error, StoreFailed) and self.task is not Task.HANDOVER:
+            if isinstance(error, StoreFailed) and self.task is Task.ARCHIVE:
                 report.result = Result.WORKING
         self.report, report.lag_seconds = report, (now - self._caught_up_at).total_seconds()
-        if report.result is not Result.WORKING:
+        is_retried = self.task is Task.FOLLOW and not self.cluster.claims[volume].claimed
+        if is_retried and report.result is not Result.DONE:
+            self._describe_volume(report)
+        elif report.result is not Result.WORKING:
             text = report.model_dump_json(by_alias=True, exclude_none=True)
             self.ended = Terminated(int(report.result is not Result.DONE), message=text, finished_at=now)
+
+    def _followed_ledger(self) -> Log:
+        return self.cluster.claims[self.order.volume].generations.get(0, Generation(0)).entries
+
+    def _describe_volume(self, report: ArchiveReport) -> None:
+        """A follower reports the end of its volume, which differs from the end of the archive after an error."""
+        ledger = self._followed_ledger()
+        report.service = service_of(ledger)
+        report.tx_id = last_tx_id(ledger) if ledger else None
+        report.recovery_count = recoveries_in(ledger) if ledger else None
 
     def _schedule(self) -> str | None:
         cluster = self.cluster
@@ -120,6 +151,8 @@ class ArchivePod:
         log, order, head = self.log, self.order, self.log.head
         if head is None or head.service != order.service:
             head = log.append_index(order, store_chunks(self.connection, ledger))
+        if head.ownership.owner != order.site and len(ledger) >= head.seqno:  # A new site name or UID is recorded.
+            head = log.append_index(order, store_chunks(self.connection, ledger))
         if len(ledger) > head.seqno:
             segment = Segment(service=order.service, first_seqno=head.seqno + 1, tx_id=last_tx_id(ledger))
             log.append(order, segment, pickle.dumps(ledger[head.seqno :]))
@@ -139,6 +172,7 @@ class ArchivePod:
 
     def _follow(self) -> ArchiveReport:
         order, volume, head = self.order, self.cluster.claims[self.order.volume or ""], self.log.refresh()
+        _check_nothing_is_lost(self._followed_ledger(), head, volume.name)
         if head is None or head.service is None:
             return rules.describe(head)
         if head != self._applied:
@@ -148,7 +182,8 @@ class ArchivePod:
             elif volume.generations[0].entries != ledger:
                 raise rules.Refused("The volume has another ledger.")
             self._applied = head
-        is_claimed = rules.is_owner(head, order) and head.ownership.is_recovering and head.attempt >= order.attempt
+        is_owner = head.ownership.owner.uid == order.site.uid
+        is_claimed = is_owner and head.ownership.is_recovering and head.attempt >= order.attempt
         has_arrived = order.tx_id is not None and head.service == order.service and head.seqno >= order.tx_id.seqno
         if not (is_claimed or has_arrived):
             return rules.describe(head)

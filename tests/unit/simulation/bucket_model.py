@@ -33,6 +33,8 @@ class Bucket:
         self.delayed: list[tuple[str, bytes, bool]] = []
         self.now = datetime(2026, 1, 1, tzinfo=UTC)
         self.page_size = 1000
+        self.other_locations: list[Bucket] = []
+        """The locations that any site of this bucket has moved to, so that all sites give them the same prefixes."""
 
     def seconds(self) -> float:
         return self.now.timestamp()

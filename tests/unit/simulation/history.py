@@ -605,7 +605,12 @@ class History:
                 self.pass_time(1)
         else:
             raise Violation("a deleted network does not go")
-        old, self.cluster.network_uid = self.cluster.network_uid, f"{len(self.tokens):05}{self.cluster.network_uid[5:]}"
+        self.apply_with_new_uid()
+
+    def apply_with_new_uid(self) -> None:
+        """Replace the CCFNetwork with one that has no status. Kubernetes deletes the objects that the old one owned."""
+        old = self.cluster.network_uid
+        self.cluster.network_uid = digest(old)[:8] + old[8:]
         self.cluster.collect(old)
         self.status, self.deleting, self.gone = NetworkStatus(), False, False
         self.invariants.forget_status()

@@ -55,7 +55,7 @@ class Site(History):
             case fx.RunArchivePod(name) if name not in self.archive_pods:
                 self._created += 1
                 prefix = ArchiveOrder.model_validate_json(effect.order_json).location.prefix
-                connection = self._other_locations.get(prefix, self.connection)
+                connection = self.connection_to(prefix)
                 self.archive_pods[name] = ArchivePod(effect, f"archive-{self._created}", self.cluster, connection)
             case fx.DeletePod(name, uid, grace) if name in self.archive_pods and self.archive_pods[name].uid == uid:
                 pod = self.archive_pods.pop(name)
@@ -66,7 +66,7 @@ class Site(History):
     def pass_time(self, seconds: float) -> None:
         self.now = self.bucket.now
         super().pass_time(seconds)
-        for connection in self.connection, *self._other_locations.values():
+        for connection in self.connections:
             connection.bucket.now = self.now
         if self.role is SiteRole.STANDBY:
             self._give_up_all()
@@ -77,17 +77,33 @@ class Site(History):
                 self.invariants.record_archived(report.service, report.tx_id)
         self.deleted_pods = [pod for pod in self.deleted_pods if pod.task in self.paused_tasks]
 
+    @property
+    def connections(self) -> list[Connection]:
+        return [self.connection, *self._other_locations.values()]
+
+    def connection_to(self, prefix: str | None) -> Connection:
+        return self._other_locations.get(prefix, self.connection)
+
+    def apply_with_new_uid(self) -> None:
+        super().apply_with_new_uid()
+        self.archive_pods.clear()
+
     def heal(self) -> None:
         super().heal()
-        self.connection.is_down = False
-        self.connection.next_uploads.clear()
+        for connection in self.connections:
+            connection.is_down = False
+            connection.next_uploads.clear()
         self.paused_tasks.clear()
 
     def change_destination(self, bucket: Bucket) -> None:
         """Point the CCFArchive to the objects of `bucket`. Existing pods keep their location."""
-        prefix = None if bucket is self.bucket else f"other-{len(self._other_locations)}"
-        if prefix is not None:
-            self._other_locations[prefix], bucket.now = Connection(bucket), self.bucket.now
+        prefix = None
+        if bucket is not self.bucket:
+            if bucket not in self.bucket.other_locations:
+                self.bucket.other_locations.append(bucket)
+            prefix = f"other-{self.bucket.other_locations.index(bucket)}"
+            self._other_locations.setdefault(prefix, Connection(bucket))
+            bucket.now = self.bucket.now
         self.archive.spec.destination.prefix = prefix
 
     def fail_over(self, fenced_site: str | None) -> None:

@@ -384,7 +384,7 @@ class ArchiveClaim(StatusModel):
     """What a recovery attempt knows about the network's archive."""
 
     state: ClaimState = Field(default=ClaimState.PENDING, description="State of the claim.")
-    since: Moment = Field(description="Time when the claim was last requested or confirmed.")
+    since: Moment = Field(description="Time when the claim was last requested or confirmed, or failed.")
     problem: str | None = Field(default=None, description="Why the claim or the handover last failed.")
     tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="Last archived TxID of the service.")
     later_service: str | None = Field(default=None, description="Key fingerprint of a later service in the archive.")

@@ -103,8 +103,12 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
     claim.problem = failure_of(context, pod) or claim.problem
     if claim.state is ClaimState.CONFIRMED and now - claim.since > valid_for:
         claim.state, claim.since = ClaimState.PENDING, now
-    if claim.state is ClaimState.PENDING and (claim.problem or now - claim.since > AWAITED_FOR):
-        claim.state, claim.problem = ClaimState.FAILED, claim.problem or f"Pod {pod.wanted.name} has not finished."
+    # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
+    fails_early = claim.problem is not None and site_name(context) is not None
+    if claim.state is ClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
+        claim.state = ClaimState.FAILED
+        claim.since = now
+        claim.problem = claim.problem or f"Pod {pod.wanted.name} has not finished."
     return claim
 
 

@@ -30,7 +30,7 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
     why_writes_may_be_lost,
 )
 from ccf_operator.domain.recovery.data_loss.findings import LaterServiceLost, LossAssessment
-from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval
+from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval, unread_archive
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
@@ -84,7 +84,7 @@ def standing_approval(context: ReadOnlyContext, best: Candidate, assessment: Los
         standing=verdict.case,
         token=choice_token(context.uid, context.attempt, assessment),
         at=context.now,
-        reason=verdict.terms,
+        reason=join_sentences(verdict.terms, unread_archive(context.attempt)),
         volume=best.volume,
         tx_id=best.tx_id,
         possible_loss=list(context.attempt.possible_loss),
@@ -135,6 +135,7 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         f"The operator is ready to recover the ledger up to {best.tx_id} from volume {best.volume}.",
         *_restored_backups(context),
         *attempt.possible_loss,
+        unread_archive(attempt),
         *_newer_volumes(context),
     ]
     if isinstance(verdict := _judge_standing(context, best, assessment), NotCovered):

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from math import ceil
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, StandingCase
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, ClaimState, StandingCase
 from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.spec import RecoveryMode, StandingApproval
 from ccf_operator.domain.context import ReadOnlyContext
@@ -28,6 +28,9 @@ from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.recovery.data_loss.assessment import configurations_to_cover, find_loss_below_mark
 from ccf_operator.domain.recovery.data_loss.findings import BelowHighWaterMark, LossAssessment, TooFewLedgers
 from ccf_operator.domain.recovery.ranking import recovered_candidates, surpassed_candidates
+
+ARCHIVE_WAIT = timedelta(minutes=5)
+"""How long a standing approval waits for an unreadable archive. Without a site, a bucket must not block a recovery."""
 
 
 @dataclass(frozen=True)
@@ -53,6 +56,7 @@ def judge_standing_approval(
         _administrator_decides(context),
         loss_beyond_terms(context, best, assessment),
         unproven_terminations(context),
+        _awaited_archive(context),
     ):
         if (why := next(objections, None)) is not None:
             return NotCovered(why)
@@ -64,6 +68,19 @@ def judge_standing_approval(
         StandingCase.ALL_VOLUMES_VERIFIED,
         "Every volume was read and verified. Only writes that had not reached any disk can be missing.",
     )
+
+
+def unread_archive(attempt: Attempt) -> str | None:
+    """Return a warning if the attempt does not know where the network's archive ends."""
+    if attempt.claim is None or attempt.claim.state not in (ClaimState.FAILED, ClaimState.WAIVED):
+        return None
+    return "The archive could not be read. This recovery discards any later transactions in it."
+
+
+def _awaited_archive(context: ReadOnlyContext) -> Iterator[str]:
+    claim = context.attempt.claim
+    if claim is not None and claim.state is ClaimState.FAILED and context.now - claim.since < ARCHIVE_WAIT:
+        yield f"It waits up to {ARCHIVE_WAIT.seconds // 60} minutes for the archive."
 
 
 def _administrator_decides(context: ReadOnlyContext) -> Iterator[str]:

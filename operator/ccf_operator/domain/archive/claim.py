@@ -18,7 +18,7 @@ from ccf_operator.contract.archive import ArchiveReport, Result, Task
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, final_report, has_moved, site_name
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
-from ccf_operator.domain.helper_pods.policy import Kind, kind_of
+from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind, kind_of
 from ccf_operator.domain.recovery.tokens import waiver_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 
@@ -104,7 +104,8 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
     if claim.state is ClaimState.CONFIRMED and now - claim.since > valid_for:
         claim.state, claim.since = ClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
-    fails_early = claim.problem is not None and site_name(context) is not None
+    is_retry = pod.pod is not None and pod.pod.created_at - claim.since > ARCHIVE_RETRY
+    fails_early = (is_retry or site_name(context) is not None) and failure_of(context, pod) is not None
     if claim.state is ClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
         claim.state = ClaimState.FAILED
         claim.since = now

@@ -44,10 +44,14 @@ class ImageRecord(StatusModel):
         description="CCF version before the tag moved. It is kept until all nodes with this image report the new "
         "version.",
     )
+    probed_with: Internal[str | None] = Field(
+        default=None, description="Digest of the pod settings with which a standby last probed the image."
+    )
     problem: ImageProblem | None = Field(
         default=None,
-        description="Why the version is unknown. NotStarted: the probe pod does not start. NotRead: the operator "
-        "could not read the pod's output. SaysNothing: the image does not report a version.",
+        description="Why the version is unknown, or why a standby's last probe failed. NotStarted: the probe pod does "
+        "not start. NotRead: the operator could not read the pod's output. SaysNothing: the image does not report a "
+        "version.",
     )
     detail: str = Field(
         default="", description="Details of the problem, as reported by the component that detected it."

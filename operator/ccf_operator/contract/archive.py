@@ -112,6 +112,11 @@ class ArchiveReport(ApiModel):
     """For how long the oldest known transaction that this pod has not processed has been waiting."""
     stopped_by: int | None = None
     """The recovery attempt of the pod's own network whose claim has stopped the pod."""
+    versions: LedgerVersions | None = None
+    """The CCF versions that wrote a follower's ledger."""
+    free_bytes: int | None = None
+    size_bytes: int | None = None
+    """The size of a follower's volume, of which `free_bytes` are available."""
     annotation: VolumeAnnotation | None = None
     """The annotation for the PVC of a follower that has finished."""
 

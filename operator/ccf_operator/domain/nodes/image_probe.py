@@ -5,6 +5,8 @@ The sign of a moved tag is a node's pod that shows an unknown image digest. A re
 
 An unknown digest does not prove that the tag moved, because digests also differ by architecture and container runtime.
 The probe pod may even show a third digest. To avoid endless probing, each digest triggers only one probe.
+
+A standby runs no node, so it repeats the probe to show that the image can still start, even if the version is known.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.ccf.versions.releases import Support, counterpart, support
 from ccf_operator.ccf.versions.version import CCFVersion, version_in, version_or_none
@@ -41,6 +44,9 @@ MOVED_TAG_INTERVAL = timedelta(minutes=5)
 If the operator refuses the new version, no node starts from it. Only a probe can then show that the tag was moved back.
 """
 
+STANDBY_INTERVAL = timedelta(hours=6)
+"""How often a standby probes an image that works."""
+
 KEPT_DIGESTS = 8
 """How many digests stay in the status after no pod uses them."""
 
@@ -66,14 +72,48 @@ def updated_images(context: ReadOnlyContext) -> list[ImageRecord]:
 def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
     """Return the image records, updated with the result of probing the spec's image."""
     images, image = context.status.images, context.spec.image
+    known = record_of(images, image) or ImageRecord(image=image, at=context.now)
+    if context.status.is_standby and version_of_image(context.spec, images) is not None:
+        return _with_record(images, _probed_by_standby(context, known))
+    if known.probed_with is not None:  # A standby's probe must not hold up the recovery or its joiners.
+        cleared = {"probed_with": None, "asked_again_at": None, "problem": None, "detail": ""}
+        return _with_record(images, known.model_copy(update=cleared))
     if (tag := _known_tag(context)) is not None:
         return _with_record(
             images, _apply_reprobe_result(context, tag) if tag.asked_again_at else _marked_for_reprobe(context, tag)
         )
     if not (is_asked(context) and _can_probe(context)):
         return images
-    known = record_of(images, image) or ImageRecord(image=image, at=context.now)
     return _with_record(images, _apply_probe_result(context.observation, known, _probe(context.observation)))
+
+
+def has_current_result(spec: CCFNetworkSpec, known: ImageRecord) -> bool:
+    """Return whether a standby has a result for its image, and no setting of the probe pod has changed since."""
+    return bool(known.version or known.problem) and known.probed_with in (None, probe_digest(spec))
+
+
+def _probed_by_standby(context: ReadOnlyContext, known: ImageRecord) -> ImageRecord:
+    """Return the record of a standby's image. Each result stays in effect until the next, so Ready does not flap."""
+    known = known.model_copy(update={"probed_with": known.probed_with or probe_digest(context.spec)})
+    if context.status.promotion is not None or known.asked_again_at is None:
+        interval = MOVED_TAG_INTERVAL if context.status.reason == Reason.IMAGE_REFUSED else STANDBY_INTERVAL
+        is_due = not has_current_result(context.spec, known) or context.now - known.at >= interval
+        known.asked_again_at = context.now if is_due and context.status.promotion is None else None
+        return known
+    pod = _probe(context.observation)
+    found = _apply_probe_result(context.observation, ImageRecord(image=known.image, at=known.asked_again_at), pod)
+    if found.version is None and found.problem is None:
+        return known
+    ended = _own_exit(pod, context.now) if pod is not None else None
+    if pod is not None and pod.ccf.running and context.spec.ccf_version is not None:
+        found.problem = ImageProblem.SAYS_NOTHING  # Its command may ignore --version.
+    elif ended is None:
+        found.asked_again_at = known.asked_again_at  # The pod stays, and the kubelet retries the pull.
+    elif ended.reason == "StartError":
+        found.problem = ImageProblem.NOT_STARTED
+    found.version = found.version or known.version
+    found.probed_with = probe_digest(context.spec)
+    return found
 
 
 def image_events(before: list[ImageRecord], after: list[ImageRecord]) -> Iterator[Event]:
@@ -102,9 +142,10 @@ def probe_changes(context: ReadOnlyContext, another: ProbeImage | None = None) -
     The version probe is wanted while the CCF version of the spec's image must be determined. `another` is an additional
     probe that the caller wants, such as the host data probe.
     """
-    for_version = (
-        ProbeImage(_probe_name(context.name, context.spec)) if is_asked(context) and _can_probe(context) else None
-    )
+    known = record_of(context.status.images, context.spec.image)
+    is_repeated = context.status.is_standby and known is not None and known.asked_again_at is not None
+    is_wanted = (is_repeated or is_asked(context)) and _can_probe(context)
+    for_version = ProbeImage(_probe_name(context.name, context.spec)) if is_wanted else None
     wanted = []
     for probe in filter(None, (for_version, another)):
         # A deleted network of the same name may have left this pod behind. Wait until it is gone.
@@ -138,7 +179,7 @@ def _known_tag(context: ReadOnlyContext) -> ImageRecord | None:
     if "@" in spec.image or spec.ccf_version is not None or context.status.attempt is not None:
         return None
     known = record_of(context.status.images, spec.image)
-    return known if known is not None and known.version is not None else None
+    return known if known is not None and known.version is not None and known.probed_with is None else None
 
 
 def _reported_versions(context: ReadOnlyContext, image: str) -> set[str]:

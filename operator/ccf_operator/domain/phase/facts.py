@@ -135,7 +135,8 @@ class Facts:
     @cached_property
     def image_refusal(self) -> Refused | None:
         """Why the first node or the candidates cannot use `spec.image`."""
-        return candidate_refusal(self.context) if self.has_service else first_node_refusal(self.context)
+        recovers = self.has_service or self.status.is_standby
+        return candidate_refusal(self.context) if recovers else first_node_refusal(self.context)
 
     # Recovery
 

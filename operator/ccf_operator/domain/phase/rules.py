@@ -13,6 +13,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.domain.archive.readiness import awaits_probe, probe_failure
 from ccf_operator.domain.modes import Mode
 from ccf_operator.domain.nodes.image_probe import is_awaited as is_probe_awaited
 from ccf_operator.domain.phase.facts import Facts
@@ -73,8 +74,8 @@ RULES = (
     _when(
         lambda f: f.status.is_standby,
         Rule(Phase.RECOVERING, Reason.PROMOTING, lambda f: f.status.promotion is not None),
-        Rule(Phase.CREATING, Reason.PROBING_IMAGE, lambda f: is_probe_awaited(f.context)),
-        Rule(Phase.BLOCKED, Reason.IMAGE_REFUSED, lambda f: f.image_refusal is not None),
+        Rule(Phase.CREATING, Reason.PROBING_IMAGE, lambda f: awaits_probe(f.context)),
+        Rule(Phase.BLOCKED, Reason.IMAGE_REFUSED, lambda f: bool(f.image_refusal or probe_failure(f.context))),
         Rule(Phase.CREATING, Reason.FOLLOWING, lambda f: f.standby_reason is Reason.FOLLOWING),
         Rule(Phase.CREATING, Reason.NOT_FOLLOWING, lambda f: f.standby_reason is Reason.NOT_FOLLOWING),
         Rule(Phase.CREATING, Reason.AWAITING_TAKEOVER, lambda f: f.standby_reason is Reason.AWAITING_TAKEOVER),

@@ -58,6 +58,12 @@ def image_refused(context: ReadOnlyContext, refused: Refused) -> Message:
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, _step(context, refused.next)))
 
 
+def image_unusable(context: ReadOnlyContext, failure: str) -> Message:
+    message = Message(f"This standby cannot take over, because image {context.spec.image} cannot be pulled or started.")
+    step = Step("Check spec.image, spec.command, spec.imagePullSecrets and the registry. The operator retries.")
+    return message.with_details(failure).with_advice(for_person(ActionKind.FIX_INPUTS, step))
+
+
 def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
     """If nodes with `spec.image` cannot join the service, add the reason to the message."""
     status = context.status

@@ -15,6 +15,7 @@ from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.domain.archive.readiness import followed_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.placement.outlook import is_required, placement_outlook
@@ -50,8 +51,8 @@ METRICS: Mapping[str, str] = {
     "reconcile. The operator rarely reconciles an idle network",
     "ccf_network_members_awaited_since_timestamp_seconds": "Unix time since which the network has waited for its "
     "members to act. Absent if it is not waiting for them",
-    "ccf_volume_capacity_bytes": "Size of a node's volume when its ledger was last verified",
-    "ccf_volume_available_bytes": "Free disk space on a node's volume when its ledger was last verified",
+    "ccf_volume_capacity_bytes": "Size of a node's or a standby's volume when its ledger was last verified",
+    "ccf_volume_available_bytes": "Free space on a node's or a standby's volume when its ledger was last verified",
     "ccf_volume_ledger_bytes": "Size of the committed ledger files on a node's volume",
     "ccf_network_certificate_expiry_timestamp_seconds": "Unix time at which a certificate expires. For node "
     "certificates, this is the earliest expiry",
@@ -109,6 +110,9 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
             since = condition.last_transition_time.timestamp()
             yield Sample("ccf_network_members_awaited_since_timestamp_seconds", since)
     yield from _volumes(status)
+    for use in filter(None, followed_volumes(context).values()):
+        yield Sample("ccf_volume_capacity_bytes", use.size, {"persistentvolumeclaim": use.volume})
+        yield Sample("ccf_volume_available_bytes", use.free, {"persistentvolumeclaim": use.volume})
     for of, ends in certificate_ends(context).items():
         yield Sample("ccf_network_certificate_expiry_timestamp_seconds", ends.timestamp(), {"of": of})
     yield from _recovery(status)

@@ -11,6 +11,7 @@ from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.archive.readiness import probe_failure
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.pod_release import pods_holding_claims
 from ccf_operator.domain.context import ReadOnlyContext
@@ -89,6 +90,8 @@ def _describe_reason(state: PhaseState) -> Message:
             return restore_summary.volumes_found(context)
         case Reason.PROBING_IMAGE:
             return image_summary.probing_image(context.observation)
+        case Reason.IMAGE_REFUSED if (failure := probe_failure(context)) is not None:
+            return image_summary.image_unusable(context, failure)
         case Reason.IMAGE_REFUSED:
             assert facts.image_refusal is not None
             return image_summary.image_refused(context, facts.image_refusal)

@@ -7,6 +7,7 @@ from enum import StrEnum
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.archive.readiness import followed_volumes
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext
@@ -48,8 +49,8 @@ class ExpansionReason(StrEnum):
 
 
 def summarize_filling(context: ReadOnlyContext) -> ConditionState:
-    """Return the VolumeFilling condition, which reports the volumes of serving nodes that are filling up."""
-    measured = volumes_in_use(context)
+    """Return the VolumeFilling condition, which covers the volumes of serving nodes or of a standby."""
+    measured = followed_volumes(context) if context.status.is_standby else volumes_in_use(context)
     filling = [use for use in measured.values() if use is not None and use.is_filling]
     if filling:
         fullest = sorted(filling, key=lambda use: (use.free / use.size, use.volume))
@@ -60,7 +61,7 @@ def summarize_filling(context: ReadOnlyContext) -> ConditionState:
             f"To expand the volumes, replace SIZE with a size above {context.spec.storage.size} and run:", patch
         )
         return ConditionState(True, reason, str(Message(problem, (grow,))))
-    if not is_scrubbed(context.spec.storage):
+    if not (is_scrubbed(context.spec.storage) or context.status.is_standby):
         return ConditionState(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
     unknown = [volume for volume, use in measured.items() if use is None]
     if unknown or not measured:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.domain.archive.readiness import archived_versions
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
 from ccf_operator.domain.cluster.expansion import grown_volumes
@@ -106,6 +107,8 @@ def update_image_records(draft: Draft) -> None:
         status.images = probed_images(draft)
         draft.add(*image_events(images_before, status.images))
         status.host_data = draft.spec.host_data
+    if status.is_standby and status.service.public_key is None:
+        status.service.versions = archived_versions(draft)
     status.fallback = find_fallback(draft)
     draft.add(*fallback_events(status, before=fallback_before))
 

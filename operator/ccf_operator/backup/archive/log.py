@@ -21,12 +21,12 @@ from itertools import islice
 from math import inf
 
 from ccf_operator.backup import manifest as manifests
-from ccf_operator.backup.archive import records, rules
+from ccf_operator.backup.archive import listing_hint, records, rules
 from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, Handover, Head, Index, Record, Segment
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import ARCHIVE, BackupStore
-from ccf_operator.backup.store_errors import StoreFailed, translate_errors
+from ccf_operator.backup.store_errors import Archived, StoreFailed, translate_errors
 from ccf_operator.contract.archive import ArchiveOrder
 from ccf_operator.inputs.limits import ARCHIVE_RECORD, BACKUP_MANIFEST
 
@@ -39,6 +39,8 @@ _PAGE = 1000
 """The number of objects in one response to a listing."""
 _DELETIONS = 8
 """The most deletions in one call. More would delay the next segment."""
+_HINT_STEP = 100
+"""The number of deleted records after which the hint for listings is written again."""
 _RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
 
 
@@ -55,6 +57,13 @@ def record_path(number: int) -> str:
     return f"{ARCHIVE}/{number:012d}"
 
 
+def _index(manifest: Manifest, start: int) -> tuple[Index, bytes]:
+    body = manifests.dump(manifest)
+    BACKUP_MANIFEST.check(len(body), "The archive's index")
+    services = Position.of(manifest).services
+    return Index(services=services, recovery_count=manifest.recovery_count, tx_id=manifest.tx_id, start=start), body
+
+
 class ArchiveLog:
     """The log at one location. `head` is its last known state. Only `compact` may run in a second thread.
 
@@ -69,11 +78,18 @@ class ArchiveLog:
         self._to_compact: deque[tuple[float, Head]] = deque()
         self._to_delete: list[int] = []
         self._compacted_to = 1
+        self._hint: int | None = None
+        self._denies_missing = False
 
     @property
     def head(self) -> Head | None:
         """The state after the newest known record, or None if there is none."""
         return self._newest.head if self._newest is not None else None
+
+    @property
+    def newest(self) -> Record | None:
+        """The newest known record."""
+        return self._newest
 
     @property
     def _number(self) -> int:
@@ -88,11 +104,41 @@ class ArchiveLog:
             self._find_newest(self._newest)
         return self.head
 
+    def resume(self, known: Record | None) -> None:
+        """Like `refresh`, for a writer that repairs the log. `known` is the newest record that it has seen before.
+
+        Any other newest record could be a claim, so it must be readable. The record before it need not be.
+        """
+        try:
+            self._find_newest(self._newest)
+        except (ArchiveDamaged, Archived):
+            number = self._last_number(0)
+            record = self.readable(number) or known
+            if record is None or record.head.number != number:
+                raise
+            self._find_newest(record)
+        if known is not None and self.head is not None and known.previous == self.head.digest:
+            # Followers may have applied the lost record, so its number must not get other content.
+            is_site = known.head.ownership.owner.name is not None
+            with suppress(FileExistsError):
+                self._client.create(record_path(known.head.number), records.dump(known)[1], atomic=is_site)
+            self._find_newest(self._newest)
+
+    def readable(self, number: int) -> Record | None:
+        """Return a record as it is stored, or None if it is missing, corrupted or archived. This is thread-safe."""
+        with suppress(ArchiveDamaged, Archived):
+            return self._get(number)
+        return None
+
+    def listed(self, first: int) -> set[int]:
+        """Return the numbers of the stored records from `first`. This is thread-safe."""
+        return set(self._numbers(first))
+
     def _poll(self) -> bool:
         """Read new ledger data without a listing, which costs ten times more. Return whether that reached the end."""
         while self._is_listing_recent():
             try:
-                record = self._get(self._number + 1)
+                record = self._get(self._number + 1, is_poll=True)
             except ArchiveDamaged:
                 break
             if record is None:
@@ -124,7 +170,10 @@ class ArchiveLog:
 
     def _last_number(self, known: int) -> int:
         """Return the highest number in the log, or 0. The record `known` has existed, unless it is 0."""
-        numbers = list(islice(self._numbers(known), 10 * _PAGE))
+        start = known or listing_hint.read(self._client)
+        numbers = list(islice(self._numbers(start), 10 * _PAGE))
+        if not numbers and not known and start > 1:  # A listing that finds any record also finds the newest.
+            numbers = list(islice(self._numbers(1), 10 * _PAGE))
         if len(numbers) == 10 * _PAGE:  # A bucket that forbids deletion can hold millions of records.
             starts = range(max(numbers), 10**12, _PAGE)
             beyond = bisect_left(starts, True, 1, key=lambda first: not any(self._numbers(first)))
@@ -138,7 +187,7 @@ class ArchiveLog:
             numbers = (int(found[1]) for one in page if (found := _RECORD_PATH.fullmatch(one["path"])))
             yield from (one for one in numbers if one >= first)
 
-    def _get(self, number: int) -> Record | None:
+    def _get(self, number: int, is_poll: bool = False) -> Record | None:
         path = record_path(number)
         try:
             stored = self._client.get(path, path)
@@ -148,7 +197,9 @@ class ArchiveLog:
             # S3 denies the read of a missing object to a client that may list only a part of the bucket.
             if not error.is_refusal:
                 raise
-            if number not in self._numbers(number):
+            # If a poll mistakes a real denial for that, the next listing corrects it.
+            if (is_poll and self._denies_missing) or number not in self._numbers(number):
+                self._denies_missing = True
                 return None
             stored = self._client.get(path, path)
         if stored.meta["size"] > ARCHIVE_RECORD.maximum:
@@ -236,7 +287,9 @@ class ArchiveLog:
         """
         if self.head is not None and rules.is_applied(self.head, order, change):
             return self.head
-        head = rules.advance(self.head, order, change, datetime.now(UTC))
+        return self._create(order, change, rules.advance(self.head, order, change, datetime.now(UTC)), body)
+
+    def _create(self, order: ArchiveOrder, change: Change, head: Head, body: bytes) -> Head:
         record = Record(self.head.digest if self.head is not None else "", change, head, body)
         head.digest, content = records.dump(record)
         ARCHIVE_RECORD.check(len(content), "The record")
@@ -257,17 +310,31 @@ class ArchiveLog:
 
     def append_index(self, order: ArchiveOrder, manifest: Manifest) -> Head:
         """Like `append`, for closed chunks that are already stored. Segments beyond their end stay in the log."""
-        position, body, start = Position.of(manifest), manifests.dump(manifest), self._number + 1
-        BACKUP_MANIFEST.check(len(body), "The archive's index")
+        position = Position.of(manifest)
+        start = self._number + 1
         head = self.head
         if head is not None and head.service == position.service.key and head.seqno > position.seqno:
             start = bisect_right(range(start), position.seqno, head.start, key=lambda one: self.read(one).head.seqno)
             if self.head != head:
                 raise Moved("Another pod has written to the archive.")
-        index = Index(
-            services=position.services, recovery_count=manifest.recovery_count, tx_id=manifest.tx_id, start=start
-        )
-        return self.append(order, index, body)
+        return self.append(order, *_index(manifest, start))
+
+    def rewrite(self, order: ArchiveOrder, manifest: Manifest, segments: Iterator[tuple[Segment, bytes]]) -> Head:
+        """Like `append_index`, but make all earlier records obsolete. `segments` reach from the chunks to the end.
+
+        Only the last record changes the state. Readers skip the others until then, so an interruption loses nothing.
+        """
+
+        def repeat(change: Change, body: bytes) -> None:
+            assert self.head is not None, "an empty log needs no repair"
+            rules.check_writer(self.head, order)
+            self._create(order, change, self.head.model_copy(update={"number": self._number + 1}), body)
+
+        index = _index(manifest, self._number + 2)
+        repeat(*index)  # Readers also need an intact record before the first one that they apply.
+        for segment in segments:
+            repeat(*segment)
+        return self.append(order, *index)
 
     def settle(self, order: ArchiveOrder, change: Claim | Handover) -> Head:
         """Append a claim or a handover after whichever record is the newest, unless it is already in effect."""
@@ -275,6 +342,22 @@ class ArchiveLog:
         while True:
             with suppress(Moved):
                 return self.append(order, change)
+
+    def _list_obsolete(self, head: Head) -> list[int]:
+        """Return some obsolete records, and move the hint to the first of them."""
+
+        def listed_from(first: int) -> list[int]:
+            return list(islice((number for number in self._numbers(first) if rules.is_obsolete(head, number)), _PAGE))
+
+        self._hint = self._hint or listing_hint.read(self._client)
+        obsolete = listed_from(self._hint - 1)
+        if self._hint > head.start or self._hint - 1 in obsolete:  # The hint describes another archive.
+            obsolete = listed_from(1)
+        first = min(obsolete, default=head.start - 1)
+        if not 0 <= first - self._hint < _HINT_STEP:
+            listing_hint.write(self._client, first)
+            self._hint = first
+        return obsolete
 
     def compact(self) -> None:
         """Delete a few records that have been obsolete for `DELETION_DELAY`. Call this in every interval."""
@@ -286,8 +369,7 @@ class ArchiveLog:
         if not waiting or waiting[0][0] > self._clock():
             return
         head = waiting[0][1]
-        obsolete = (one for one in self._numbers(1) if rules.is_obsolete(head, one))
-        self._to_delete = self._to_delete or list(islice(obsolete, _PAGE))
+        self._to_delete = self._to_delete or self._list_obsolete(head)
         is_finished = not self._to_delete
         try:
             for number in self._to_delete[:_DELETIONS]:

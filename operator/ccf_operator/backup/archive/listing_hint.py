@@ -1,0 +1,44 @@
+"""Stores how far a log is compacted, so that listings can skip the delete markers of a versioned bucket.
+
+The number is only a hint. It can be missing, outdated, or left over from an earlier archive at the location.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+
+from ccf_operator.backup.object_store import ARCHIVE
+from ccf_operator.backup.store_client import StoreClient
+from ccf_operator.backup.store_errors import StoreFailed, translate_errors
+from ccf_operator.contract.backup_report import Failure
+
+PATH = f"{ARCHIVE}/.compacted"
+"""It sorts before the records, so their listings do not pass over its earlier versions."""
+_CONTENT = re.compile(rb'\{"version":1,"before":([1-9][0-9]{0,11})\}')
+
+
+def read(client: StoreClient) -> int:
+    """Return the number before which the obsolete records are deleted, or 1 if there is no usable hint."""
+    try:
+        stored = client.get(PATH, PATH)
+        with translate_errors(PATH):
+            found = _CONTENT.fullmatch(bytes(stored.bytes())) if stored.meta["size"] < 100 else None
+    except (FileNotFoundError, StoreFailed) as error:
+        if isinstance(error, StoreFailed) and error.failure is Failure.STORE_UNREACHABLE:
+            raise  # A listing would only wait for a second timeout.
+        return 1
+    return int(found[1]) if found else 1
+
+
+def write(client: StoreClient, number: int) -> None:
+    """Replace the hint if the storage allows it."""
+    content = b'{"version":1,"before":%d}' % number
+    try:
+        client.put(PATH, content)
+    except StoreFailed as error:
+        if not error.is_refusal:
+            raise
+        with suppress(StoreFailed):  # A bucket that replaces no object may still allow its deletion.
+            client.delete(PATH)
+            client.put(PATH, content)

@@ -138,4 +138,6 @@ def _summary(status: CCFArchiveStatus) -> object:
 
 
 def _without_progress(report: ArchiveReport) -> object:
-    return report.result, report.failure, report.ownership, report.service, report.tx_id is None
+    free_percent = (report.free_bytes or 0) * 100 // report.size_bytes if report.size_bytes else None
+    volume = report.service, report.tx_id is None, report.versions, free_percent
+    return report.result, report.failure, report.ownership, volume

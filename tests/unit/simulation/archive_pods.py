@@ -7,6 +7,7 @@ import pickle
 from dataclasses import replace
 from datetime import datetime
 
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
@@ -26,7 +27,7 @@ CHUNK = 4
 """The number of entries in a closed chunk."""
 
 
-def store_chunks(connection: Connection, ledger: Log) -> Manifest:
+def store_chunks(connection: Connection, ledger: Log, versions: LedgerVersions | None = None) -> Manifest:
     """Upload a ledger as one closed chunk, and return its manifest."""
     content = pickle.dumps(ledger)
     digest = hashlib.sha256(content).hexdigest()
@@ -37,6 +38,7 @@ def store_chunks(connection: Connection, ledger: Log) -> Manifest:
         created_at=connection.bucket.now,
         tx_id=last_tx_id(ledger),
         recovery_count=recoveries_in(ledger),
+        versions=versions,
         services=[ServiceIdentity(certificate=key, recovery_count=n, since=at) for n, (key, at) in enumerate(starts)],
         chunks=[StoredFile(name=f"ledger_1-{len(ledger)}.committed", size=len(content), digest=digest, end=digest)],
     )
@@ -85,6 +87,8 @@ class ArchivePod:
         self.ended: Terminated | None = None
         self._applied: Head | None = None
         self._caught_up_at = self.created_at
+        self._versions: LedgerVersions | None = None
+        self.free_bytes = 9 << 30
 
     def kill(self) -> None:
         if self.machine is not None:
@@ -123,6 +127,9 @@ class ArchivePod:
         """A follower reports the end of its volume, which differs from the end of the archive after an error."""
         ledger = self._followed_ledger()
         report.service = service_of(ledger)
+        report.versions = self._versions
+        report.free_bytes = self.free_bytes
+        report.size_bytes = 10 << 30
         report.tx_id = last_tx_id(ledger) if ledger else None
         report.recovery_count = recoveries_in(ledger) if ledger else None
 
@@ -150,14 +157,17 @@ class ArchivePod:
     def _ship(self, ledger: Log) -> None:
         log, order, head = self.log, self.order, self.log.head
         if head is None or head.service != order.service:
-            head = log.append_index(order, store_chunks(self.connection, ledger))
-        if head.ownership.owner != order.site and len(ledger) >= head.seqno:  # A new site name or UID is recorded.
-            head = log.append_index(order, store_chunks(self.connection, ledger))
+            head = log.append_index(order, store_chunks(self.connection, ledger, order.versions))
+        self._versions = self._versions or log.manifest(head).versions
+        has_news = head.ownership.owner != order.site or order.versions not in (None, self._versions)
+        if has_news and len(ledger) >= head.seqno:  # A new site name, UID or CCF version is recorded.
+            head = log.append_index(order, store_chunks(self.connection, ledger, order.versions))
+            self._versions = order.versions
         if len(ledger) > head.seqno:
             segment = Segment(service=order.service, first_seqno=head.seqno + 1, tx_id=last_tx_id(ledger))
             log.append(order, segment, pickle.dumps(ledger[head.seqno :]))
         if (closed := len(ledger) // CHUNK * CHUNK) > head.indexed_seqno:
-            log.append_index(order, store_chunks(self.connection, ledger[:closed]))
+            log.append_index(order, store_chunks(self.connection, ledger[:closed], order.versions))
 
     def _hand_over(self) -> ArchiveReport:
         order, volume = self.order, self.cluster.claims[self.order.volume or ""]
@@ -181,6 +191,7 @@ class ArchivePod:
                 volume.generations[0] = Generation(0, ledger, synced=len(ledger))
             elif volume.generations[0].entries != ledger:
                 raise rules.Refused("The volume has another ledger.")
+            self._versions = self.log.manifest(head).versions
             self._applied = head
         is_owner = head.ownership.owner.uid == order.site.uid
         is_claimed = is_owner and head.ownership.is_recovering and head.attempt >= order.attempt
@@ -196,6 +207,7 @@ class ArchivePod:
             recovery_count=head.recovery_count,
             high_water_mark=head.tx_id,
             final=True,
+            versions=self._versions,
             network_uid=order.site.uid,
         )
         return report

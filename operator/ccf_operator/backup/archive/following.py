@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 from ccf_operator.backup.archive import rules
@@ -19,6 +20,7 @@ from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
 from ccf_operator.contract.layout import generation
 from ccf_operator.stage.durable_files import make_directory
 from ccf_operator.stage.generations import FOLLOWS_ARCHIVE, generation_numbers, read_manifest
+from ccf_operator.stage.room import has_free_inodes
 from ccf_operator.stage.surveying import Say
 from ccf_operator.stage.volume_check import check_layout
 
@@ -42,6 +44,7 @@ class Follower:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         _prepare(volume, order)
+        self._volume = volume
         self._order, self._log, self._say, self._clock = order, log, say, clock
         self._open: Callable[[], Replica] = lambda: Replica(volume, volume / generation(0), log, store, say)
         self._replica = self._open()
@@ -79,6 +82,11 @@ class Follower:
         report = describe_error(error, head) if error else rules.describe(head, problem=self._replica.warning)
         report.service, report.tx_id = reached.service_key, reached.last_signed
         report.recovery_count = reached.recovery_count
+        report.versions = manifest.versions if (manifest := self._replica.manifest) is not None else None
+        with suppress(OSError):
+            usage = shutil.disk_usage(self._volume)
+            report.free_bytes = usage.free if has_free_inodes(self._volume) else 0
+            report.size_bytes = usage.total
         report.lag_seconds = round(max(0.0, self._clock() - self._current_at - _POLL_SECONDS), 1)
         return report
 

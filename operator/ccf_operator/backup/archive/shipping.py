@@ -117,6 +117,8 @@ class Shipper:
             return True
         if head.ownership.owner != self._order.site:  # An idle network also records a new site name or UID.
             return True
+        if self._order.versions not in (None, self._index.versions):  # A standby checks its image against them.
+            return True
         is_time = self._backlog > BACKLOG or self._clock() - self._indexed_at >= self.index_interval
         return is_time and self._index.chunks != tuple(indexer.chunks)
 

@@ -81,10 +81,24 @@ def awaits_followers(context: ReadOnlyContext, promotion: Promotion, finished: i
     return finished < context.spec.nodes and context.now - promotion.claimed_at < FOLLOWER_GRACE
 
 
+def host_problem(context: ReadOnlyContext, follower: ArchivePod) -> str | None:
+    """Return why a follower's volume seems to have lost its Kubernetes node."""
+    pod = follower.pod
+    if pod is None or follower.latest is not None or (claim := context.claim(pod.claim or "")) is None:
+        return None
+    machines = context.observation.machines
+    if pod.machine and machines is not None and not (pod.machine in machines and machines[pod.machine].ready):
+        return f"PVC {claim.name} is on Kubernetes node {pod.machine}, which is not ready or was deleted."
+    is_late = context.now - pod.created_at > context.spec.recovery.start_deadline
+    if pod.unschedulable is not None and claim.phase != "Pending" and is_late:
+        return f"No Kubernetes node can run the follower of PVC {claim.name}: {pod.unschedulable}"
+    return None
+
+
 def standby_failure(context: ReadOnlyContext, one: ArchivePod) -> str | None:
     """Like `failure_of`, but an archive that allows no standby also counts."""
     if one.latest is None or (ownership := one.latest.ownership) is None:
-        return failure_of(context, one)
+        return host_problem(context, one) or failure_of(context, one)
     if ownership.owner.name is None:
         return "The active site's CCFArchive has no spec.site, so no standby can take over."
     return failure_of(context, one) or name_conflict(ownership, site_name(context), context.uid)

@@ -393,6 +393,8 @@ def _health(status: NetworkStatus, *, missing: bool) -> Health:
         return Health.PERSON
     if status.promotion is not None and status.promotion.problem is not None:
         return Health.PERSON
+    if status.reason == Reason.PROMOTING and status.required_action is not None:
+        return Health.PERSON
     if _members_are_asked(status):
         return Health.MEMBERS
     return Health.WORKS if missing else health

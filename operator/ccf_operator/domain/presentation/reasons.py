@@ -105,7 +105,7 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.BLOCKED,),
         Health.PERSON,
         "The operator does not start nodes with `spec.image`. Its CCF version is unknown, or that version cannot use "
-        "the existing ledger.",
+        "the existing ledger. A standby also reports an image that cannot be pulled or started.",
         "If the version is unknown, set `spec.ccfVersion`. Otherwise, use the version that `nextStep` names. To "
         "downgrade on purpose, set `spec.rollout.allowDowngrade`.",
         runbook=Runbook.NODES_NOT_STARTING,
@@ -152,7 +152,7 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.RECOVERING,),
         Health.WORKS,
         "The standby claims the archive and downloads its last transactions. An ordinary recovery follows.",
-        "If the claim fails, `Stalled` is True. Check that this site's credentials can write to the archive.",
+        "If the claim fails or no follower can finish, `Stalled` is True. Follow `nextStep`.",
         runbook=Runbook.ARCHIVE_AND_FAILOVER,
     ),
     Meaning(

@@ -9,6 +9,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.archive.standby import (
     describe_handover,
     followers,
+    host_problem,
     promotion_claim,
     standby_failure,
     working_reports,
@@ -40,6 +41,11 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
     else:
         text = f"No volume has caught up with the archive of site {site.active_site}."
     message = Message(text).with_details(next(_problems(context), None), *_ignored_settings(context))
+    message = _add_lost_volumes(context, message)
+    failures = [standby_failure(context, follower) for follower in followers(context).values()]
+    if reason is Reason.PROMOTING and failures and all(failures):
+        step = Step("Resolve this problem. If the volumes are full, increase spec.storage.size. The operator retries.")
+        return message.with_details("No follower can finish.").with_advice(for_person(ActionKind.FIX_INPUTS, step))
     command = commands_for(context).kubectl("describe", "ccfarchives")
     step = Step("Resolve this problem. The operator retries automatically. To check the destination, run:", command)
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, step) if reason is Reason.NOT_FOLLOWING else None)
@@ -55,6 +61,22 @@ def awaiting_takeover(context: ReadOnlyContext) -> Message:
         commands_for(context).plugin("failover", "--fenced-site", to_site),
     )
     return Message(describe_handover(to_site), (step,))
+
+
+def _add_lost_volumes(context: ReadOnlyContext, message: Message) -> Message:
+    """Report the volumes without a Kubernetes node. While the archive has a problem, they may hold the best copy."""
+    pods = followers(context)
+    lost = {volume: why for volume, follower in pods.items() if (why := host_problem(context, follower))}
+    message = message.with_details(*lost.values())
+    is_finishing = context.status.promotion is not None and bool(working_reports(context))
+    if not lost or is_finishing or any(follower.latest and follower.latest.error for follower in pods.values()):
+        return message
+    step = Step(
+        "Make the Kubernetes nodes of these volumes available again. If they are permanently lost with their disks, "
+        "delete their Node objects and then the PVCs. The operator copies the archive to new volumes:",
+        commands_for(context).kubectl("delete", "pvc", *lost),
+    )
+    return message.with_advice(for_person(ActionKind.FIX_INPUTS, step, targets=lost))
 
 
 def _ignored_settings(context: ReadOnlyContext) -> Iterator[str]:

@@ -70,9 +70,12 @@ def _column(name: str, path: str, description: str, kind: str = "string", priori
 
 
 PRINTER_COLUMNS: tuple[Schema, ...] = (
-    _column("Ready", ".status.readyNodes", "Number of serving nodes / number of desired nodes."),
+    # Of several fields, the API server prints the first that exists.
+    _column(
+        "Ready", ".status['standby.ready','readyNodes']", "Serving nodes, or a standby's usable volumes / desired."
+    ),
     _column("Service", ".status.service.status", "Service status that CCF reports."),
-    _column("Phase", ".status.phase", "Lifecycle phase of the network."),
+    _column("Phase", ".status['standby.phase','phase']", "Lifecycle phase of the network, or Standby or Promoting."),
     _column("Recoveries", ".status.recoveries", "Number of completed disaster recoveries.", kind="integer"),
     _column("TxID", ".status.highWaterMark.txID", "Highest committed TxID that the operator has seen."),
     _column("Age", ".metadata.creationTimestamp", "Time since the object was created.", kind="date"),

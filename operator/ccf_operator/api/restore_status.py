@@ -36,8 +36,9 @@ class SearchResult(OpenEnum):
 class BackupSearch(StatusModel):
     """A search of one location for the backups of an earlier network."""
 
-    schedule: str | None = Field(
-        default=None, description="CCFBackupSchedule whose destination is searched. Absent for `spec.restore.source`."
+    schedule: str | None = Field(default=None, description="CCFBackupSchedule whose destination is searched.")
+    archive: str | None = Field(
+        default=None, description="CCFArchive whose destination is searched. Both are absent for `spec.restore.source`."
     )
     pod: str = Field(description="Name of the pod that searches. It changes with the location.")
     result: SearchResult = Field(
@@ -47,6 +48,11 @@ class BackupSearch(StatusModel):
     )
     message: str = Field(default="", description="Human-readable description of the result.")
     since: Moment = Field(description="Time when the result last changed.")
+
+    @property
+    def is_of_source(self) -> bool:
+        """Whether the location is `spec.restore.source`."""
+        return self.schedule is None and self.archive is None
 
     @property
     def is_finished(self) -> bool:

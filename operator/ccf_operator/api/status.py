@@ -175,6 +175,13 @@ class CCFStatus(StatusModel):
     )
 
 
+class StandbyColumns(StatusModel):
+    """The printer columns of a standby."""
+
+    ready: str = Field(description="Number of volumes that can take over and number of desired nodes, such as 2/3.")
+    phase: str = Field(description="Standby or Promoting.")
+
+
 class NetworkStatus(StatusModel):
     """The observed state of the CCF network. A field whose description starts with "Internal" is the operator's
     bookkeeping. Do not rely on it in scripts or alerts.
@@ -220,6 +227,9 @@ class NetworkStatus(StatusModel):
     )
     ready_nodes: str = Field(
         default="", description="Number of serving nodes and number of desired nodes, such as 2/3."
+    )
+    standby: Internal[StandbyColumns | None] = Field(
+        default=None, description="What `kubectl get` shows for a standby in place of `readyNodes` and `phase`."
     )
     selector: str = Field(
         default="", description="Label selector for the network's pods. The scale subresource uses this field."

@@ -23,9 +23,10 @@ def opening_warnings(status: NetworkStatus) -> list[str]:
     """Return a warning for each location that has, or may have, backups that a new service does not continue."""
     warnings = []
     for one in (status.backup_searches or ()) if status.service.opened_at is None else ():
-        where = f"the destination of CCFBackupSchedule {one.schedule}" if one.schedule else "spec.restore.source"
+        owner = f"CCFArchive {one.archive}" if one.archive else f"CCFBackupSchedule {one.schedule}"
+        where = "spec.restore.source" if one.is_of_source else f"the destination of {owner}"
         if one.result is SearchResult.FOUND:
-            problem = f"{where} has backups of another service"
+            problem = f"{where} has {'the ledger' if one.archive else 'backups'} of another service"
         elif one.is_finished:
             continue
         else:

@@ -40,7 +40,7 @@ def mode_of(context: ReadOnlyContext) -> Mode | None:
 
 def source_result(status: NetworkStatus) -> SearchResult | None:
     """Return what `spec.restore.source` holds, or None if the operator does not search it."""
-    return next((one.result for one in status.backup_searches or () if one.schedule is None), None)
+    return next((one.result for one in status.backup_searches or () if one.is_of_source), None)
 
 
 def _wants_backup(context: ReadOnlyContext) -> bool:

@@ -74,7 +74,8 @@ def screen(
 def _head(network: Network, now: datetime) -> RenderableType:
     status = network.status
     style = _PHASES.get(status.phase, "busy")
-    word = status.phase.value if status.reason in ("", status.phase.value) else f"{status.phase.value}/{status.reason}"
+    phase = status.standby.phase if status.standby is not None else status.phase.value
+    word = phase if status.reason in ("", phase) else f"{phase}/{status.reason}"
     age = since(status.phase_since, now)
     line = Text.assemble(
         (network.name, "head"),
@@ -104,6 +105,7 @@ def _warnings(network: Network) -> list[RenderableType]:
         Group(*labelled_paragraphs("Warning:", condition.message, "warn"))
         for condition in network.status.conditions
         if (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
+        or (condition.type == ConditionType.VOLUME_FILLING and condition.status == "True")
         or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
         or (condition.type == ConditionType.SERVICES_READY and condition.status == "False")
         or (condition.type == ConditionType.EVICTION_PROTECTED and condition.status == "False")

@@ -49,11 +49,14 @@ def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Messag
     if status.service.public_key is not None and (warnings := opening_warnings(status)):
         check = "If you expect existing data, do not open this empty service. To restore a backup instead,"
         message = message.with_details(*warnings).preceded_by(Step(f"{check} {_RECREATE}"))
+        if any(search.archive and search.result is SearchResult.FOUND for search in status.backup_searches or ()):
+            step = Step("If another site runs the archived service, recreate this network with spec.standby.")
+            message = message.preceded_by(step)
     is_harmless = source_result(status) in (SearchResult.PENDING, SearchResult.EMPTY, SearchResult.OWN)
     is_in_approval = status.adopted is not None and status.adopted.backups  # The approval reports the change.
     if not is_restore_late(context) or is_harmless or is_in_approval:
         return message
-    found = (one.message for one in status.backup_searches or () if one.schedule is None)
+    found = (one.message for one in status.backup_searches or () if one.is_of_source)
     problem = "spec.restore has no effect, because it was added or changed after the network started."
     choice = "To keep this service, remove or correct spec.restore. To replace it and all its data with a backup,"
     return message.with_details(problem, *found).followed_by(optional(Step(f"{choice} {_RECREATE}")))

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.status import StandbyColumns
 from ccf_operator.domain.archive.standby import (
     describe_handover,
     followers,
@@ -49,6 +50,16 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
     command = commands_for(context).kubectl("describe", "ccfarchives")
     step = Step("Resolve this problem. The operator retries automatically. To check the destination, run:", command)
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, step) if reason is Reason.NOT_FOLLOWING else None)
+
+
+def standby_columns(context: ReadOnlyContext) -> StandbyColumns | None:
+    """Return `status.standby`. No volume counts while the standby is neither Ready nor taking over."""
+    status = context.status
+    if status.archive is None or not status.is_standby or context.observation.deleting:
+        return None
+    is_ready = any(condition.type == "Ready" and condition.status == "True" for condition in status.conditions)
+    usable = len(working_reports(context)) if is_ready or status.promotion is not None else 0
+    return StandbyColumns(ready=f"{usable}/{context.spec.nodes}", phase=status.archive.role.value)
 
 
 def awaiting_takeover(context: ReadOnlyContext) -> Message:

@@ -1,4 +1,4 @@
-"""Searches backup locations, so that a new, empty service does not replace one that could be restored.
+"""Searches backups and archives, so that a new, empty service does not replace one that could be restored.
 
 The source of `spec.restore.ifEmpty: Create` is searched before any PVC exists, because the operator cannot delete one.
 Each result is recorded in the status before its pod is deleted.
@@ -50,32 +50,36 @@ def updated_searches(context: ReadOnlyContext) -> tuple[list[BackupSearch], list
     """Return the new `status.backupSearches`, and the effects that create and delete the pods."""
     known = {one.pod: one for one in context.status.backup_searches or () if not _has_expired(context, one)}
     searches, wanted = [], []
-    # A schedule's pod waits for the pods of the nodes, so that it cannot use up their quota.
+    # A destination's pod waits for the pods of the nodes, so that it cannot use up their quota.
     has_nodes = sum(one.pod_uid is not None for one in context.status.live_nodes()) >= context.spec.nodes
-    for schedule, settings in _locations(context):
-        pod = names.searcher(context.name, digest([context.uid, schedule, settings], length=8))
-        search = known.get(pod) or BackupSearch(schedule=schedule, pod=pod, since=context.now)
+    for schedule, archive, settings in _locations(context):
+        owner = f"CCFArchive {archive}" if archive else schedule
+        pod = names.searcher(context.name, digest([context.uid, owner, settings], length=8))
+        search = known.get(pod) or BackupSearch(schedule=schedule, archive=archive, pod=pod, since=context.now)
         if not search.is_finished and (found := _read_pod(context, pod)) is not None:
             since = search.since if found[0] is search.result else context.now
-            search = BackupSearch(schedule=schedule, pod=pod, result=found[0], message=found[1], since=since)
+            search = search.model_copy(update={"result": found[0], "message": found[1], "since": since})
         if not search.is_finished and not context.observation.namespace_terminating:
-            wanted.append(WantedPod(pod, SearchBackups(pod, settings) if has_nodes or not schedule else None))
+            wanted.append(WantedPod(pod, SearchBackups(pod, settings) if has_nodes or not owner else None))
         searches.append(search)
     return searches, list(helper_pod_changes(context.observation, wanted, Kind.SEARCHER))
 
 
-def _locations(context: ReadOnlyContext) -> Iterator[tuple[str | None, str]]:
-    """Yield the locations as JSON, each with the name of its schedule, or None for the source of the restore."""
+def _locations(context: ReadOnlyContext) -> Iterator[tuple[str | None, str | None, str]]:
+    """Yield the locations as JSON, each after the names of its schedule and its archive. The source has neither."""
     restore, has_started = context.spec.restore, has_started_network(context.status)
     is_undecided = is_restore_late(context) if has_started else mode_of(context) in (Mode.RESTORE, Mode.CREATE)
     source = _as_json(restore.source) if restore is not None and restore.may_create else None
     if source is not None and is_undecided:
-        yield None, source
+        yield None, None, source
     if has_started and context.status.service.opened_at is None:
         for name, destination in sorted(context.observation.schedules.items()):
             # The source needs no second search, unless an administrator may have ignored the restored volume.
             if (settings := _as_json(destination)) != source or context.status.ignored:
-                yield name, settings
+                yield name, None, settings
+        # Only an open service is archived, so the search cannot find this network's own ledger.
+        if (archive := context.observation.archive) is not None:
+            yield None, archive.name, _as_json(archive.spec.destination)
 
 
 def _as_json(location: BackupLocation) -> str:

@@ -18,6 +18,7 @@ from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.presentation.image_summary import summarize_ccf
 from ccf_operator.domain.presentation.obstacles import attempt_with_obstacles
 from ccf_operator.domain.presentation.phase_summary import DELETING, describe_phase, with_obstacles
+from ccf_operator.domain.presentation.standby_summary import standby_columns
 from ccf_operator.domain.protection.opening_hold import opening_hold
 from ccf_operator.domain.quorum.service import (
     ServiceView,
@@ -80,5 +81,6 @@ def update_conditions(draft: Draft, deletion: Deletion | None) -> None:
     status.observed_generation = draft.generation
     status.nodes_total = sum(record.stop is None for record in status.live_nodes())
     status.ready_nodes = f"{serving}/{draft.spec.nodes}"
+    status.standby = standby_columns(draft)
     status.ccf = summarize_ccf(draft)
     status.selector = labels.selector_of(draft.name)

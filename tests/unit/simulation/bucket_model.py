@@ -30,6 +30,8 @@ class Upload(Enum):
 class Bucket:
     def __init__(self) -> None:
         self.objects: dict[str, bytes] = {}
+        self.uploaded: list[tuple[str, bytes]] = []
+        """The uploads that have arrived, and that the invariants have not read yet."""
         self.delayed: list[tuple[str, bytes, bool]] = []
         self.now = datetime(2026, 1, 1, tzinfo=UTC)
         self.page_size = 1000
@@ -43,6 +45,7 @@ class Bucket:
         if exclusive and path in self.objects:
             return False
         self.objects[path] = content
+        self.uploaded.append((path, content))
         return True
 
     def deliver(self) -> None:
@@ -57,6 +60,7 @@ class Connection(StoreClient):
     def __init__(self, bucket: Bucket) -> None:
         super().__init__(cast(Any, None), [cast(Any, self)])
         self.bucket, self.is_down = bucket, False
+        self.is_read_only = False
         self.next_uploads: list[Upload] = []
         self.requests = Counter[str]()
 
@@ -67,6 +71,8 @@ class Connection(StoreClient):
         self.requests[method] += 1
         if self.is_down:
             raise StoreFailed(Failure.STORE_UNREACHABLE, f"The storage request for {path} failed.")
+        if self.is_read_only and method in ("PUT", "DELETE"):
+            raise StoreFailed(Failure.ACCESS_DENIED, f"The storage denied the request for {path}.", 403)
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[list[Listed]]:
         bucket = self.bucket

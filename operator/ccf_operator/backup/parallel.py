@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -18,6 +19,17 @@ def map_in_parallel(transfer: Callable[[Item], Result], files: Iterable[Item]) -
     """Return the results in the order of `files`. Raise the first error, and cancel the transfers not yet started."""
     with transfers(transfer, files) as futures:
         return [one.result() for one in futures]
+
+
+def map_ahead(transfer: Callable[[Item], Result], items: Iterable[Item], window: int) -> Iterator[Result]:
+    """Like `map`, with up to `window` results in progress or in memory."""
+    with ThreadPoolExecutor(window, thread_name_prefix="transfer") as pool:
+        started: deque[Future[Result]] = deque()
+        for item in items:
+            started.append(pool.submit(transfer, item))
+            if len(started) == window:
+                yield started.popleft().result()
+        yield from (future.result() for future in started)
 
 
 @contextmanager

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import describe_error
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
-from ccf_operator.backup.archive.replica import Replica
+from ccf_operator.backup.archive.replica import Replica, end_of_service
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.restoring import UNFINISHED, NotRestored, annotate, publish_generation
 from ccf_operator.backup.store_errors import StoreFailed
@@ -27,8 +28,10 @@ from ccf_operator.stage.volume_check import check_layout
 _POLL_SECONDS = 1.0
 """A promotion waits up to this long, so it does not depend on the archive's interval."""
 _DAMAGE_RETRY_SECONDS = 15.0
+_HEAD_CHECK_SECONDS = 60.0
+"""How often the newest record is read again, because a new log can end with the same number."""
 RECHECK_SECONDS = 86400.0
-"""How often all files are compared with the index. This repairs corruption, and keeps the checkpoint from expiring."""
+"""How often all files are read again. This repairs corruption, and keeps the checkpoint from expiring."""
 
 
 class Follower:
@@ -43,13 +46,15 @@ class Follower:
         say: Say,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
+        self._compared_at = -inf if (volume / generation(0)).exists() else clock()
+        self._comparison: Iterator[str] | None = None
         _prepare(volume, order)
         self._volume = volume
         self._order, self._log, self._say, self._clock = order, log, say, clock
-        self._open: Callable[[], Replica] = lambda: Replica(volume, volume / generation(0), log, store, say)
-        self._replica = self._open()
+        log.allows_gap = True
+        self._replica = Replica(volume, volume / generation(0), log, store, say)
         self._reached = self._replica.survey
-        self._opened_at = self._current_at = clock()
+        self._head_checked_at = self._current_at = clock()
         self._error: Exception | None = None
 
     def run(self) -> ArchiveReport:
@@ -62,11 +67,13 @@ class Follower:
         """Copy what is new, and report the result. Raises OSError if the finished volume cannot be flushed."""
         try:
             head = self._catch_up()
+            if not (head is not None and _is_final(head, self._order)) and self._compare():
+                head = self._catch_up()
         except (StoreFailed, OSError, ValueError) as error:
             if str(error) != str(self._error):
                 self._say("cannot follow", error=str(error))
             self._error = error
-            self._reached = max(self._reached, self._replica.survey, key=lambda it: it.last_signed or (0, 0))
+            self._note_progress()
             return self.report()
         self._error = None
         report, manifest = self.report(), self._replica.manifest
@@ -90,13 +97,45 @@ class Follower:
         report.lag_seconds = round(max(0.0, self._clock() - self._current_at - _POLL_SECONDS), 1)
         return report
 
+    def _note_progress(self) -> None:
+        self._reached = max(self._reached, self._replica.survey, key=lambda it: it.last_signed or (0, 0))
+
+    def _compare(self) -> bool:
+        """Continue the daily comparison until the next poll is due. Return whether that completed it."""
+        began = self._clock()
+        if self._comparison is None:
+            if began - self._compared_at < RECHECK_SECONDS:
+                return False
+            self._comparison = self._replica.compare()
+            self._compared_at = began
+        for name in self._comparison:
+            self._say("compared", file=name)
+            if self._clock() - began >= _POLL_SECONDS:
+                return False
+        self._comparison = None
+        return True
+
+    def _refresh(self) -> Head | None:
+        """Read the archive's state, even if its log has started again."""
+        try:
+            head = self._log.refresh()
+        except ArchiveDamaged:
+            if not self._log.forget_lost_head():
+                raise
+            return self._log.refresh()
+        if self._clock() - self._head_checked_at < _HEAD_CHECK_SECONDS:
+            return head
+        self._head_checked_at = self._clock()
+        return self._log.refresh() if self._log.forget_lost_head() else head
+
     def _catch_up(self) -> Head | None:
-        if self._clock() - self._opened_at >= RECHECK_SECONDS:
-            self._replica, self._opened_at = self._open(), self._clock()
+        self._replica.resume()
+        self._note_progress()
         while True:
-            began, head = self._clock(), self._log.refresh()
-            self._check_nothing_is_lost(head)
+            began = self._clock()
+            head = self._refresh()
             try:
+                self._check_nothing_is_lost(head)
                 if head is not None:
                     self._replica.catch_up(head)
             except Moved:
@@ -107,19 +146,21 @@ class Follower:
             self._error = None
 
     def _check_nothing_is_lost(self, head: Head | None) -> None:
-        """Raise ArchiveDamaged if the archive lacks transactions of the volume, and no recovery has abandoned them."""
+        """Raise ArchiveDamaged if the archive lacks transactions of the volume, even in its abandoned branches."""
         own = self._reached
         if own.last_signed is None:
             return
-        if head is not None and own.service_key in head.services:
-            is_continued = own.service_key != head.service or own.last_signed.seqno <= head.seqno
-        else:
-            is_continued = head is not None and bool(head.abandoned) and own.first_service_key in head.services
-        if not is_continued:
+        if not any(end_of_service(self._log, end, own.service_key) >= own.signed_seqno for end in self._branches(head)):
             raise ArchiveDamaged(
-                f"The archive does not contain TxID {own.last_signed} of this volume. Records were deleted, or the "
-                f"location has another archive. Correct that, or delete PVC {self._order.volume} to discard its data."
+                f"The archive does not contain TxID {own.last_signed} of this volume. The location is still being "
+                "filled, has lost records, or has another archive. Wait for the active site, or correct the location. "
+                f"PVC {self._order.volume} may have the only copy. Delete it only to discard its data."
             )
+
+    def _branches(self, head: Head | None) -> Iterator[Head]:
+        if head is not None:
+            yield head
+            yield from (self._log.read(last).head for _, last in reversed(head.abandoned))
 
 
 def _is_final(head: Head, order: ArchiveOrder) -> bool:

@@ -26,6 +26,7 @@ from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, H
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import ARCHIVE, BackupStore
+from ccf_operator.backup.parallel import map_ahead
 from ccf_operator.backup.store_errors import Archived, StoreFailed, translate_errors
 from ccf_operator.contract.archive import ArchiveOrder
 from ccf_operator.inputs.limits import ARCHIVE_RECORD, BACKUP_MANIFEST
@@ -41,6 +42,8 @@ _DELETIONS = 8
 """The most deletions in one call. More would delay the next segment."""
 _HINT_STEP = 100
 """The number of deleted records after which the hint for listings is written again."""
+_PREFETCH_BYTES = 4 << 20
+"""Larger records are read one at a time, which limits the memory of concurrent reads."""
 _RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
 
 
@@ -80,6 +83,8 @@ class ArchiveLog:
         self._compacted_to = 1
         self._hint: int | None = None
         self._denies_missing = False
+        self.allows_gap = False
+        """Whether the record before the newest may be lost. Set this only if a follower verifies the ledger."""
 
     @property
     def head(self) -> Head | None:
@@ -124,15 +129,22 @@ class ArchiveLog:
                 self._client.create(record_path(known.head.number), records.dump(known)[1], atomic=is_site)
             self._find_newest(self._newest)
 
-    def readable(self, number: int) -> Record | None:
-        """Return a record as it is stored, or None if it is missing, corrupted or archived. This is thread-safe."""
+    def readable(self, number: int, limit: float = inf) -> Record | None:
+        """Return a stored record, or None if it is unreadable or exceeds `limit` bytes. This is thread-safe."""
         with suppress(ArchiveDamaged, Archived):
-            return self._get(number)
+            return self._get(number, limit=limit)
         return None
 
     def listed(self, first: int) -> set[int]:
         """Return the numbers of the stored records from `first`. This is thread-safe."""
         return set(self._numbers(first))
+
+    def forget_lost_head(self) -> bool:
+        """Return whether the newest known record was deleted or replaced. `refresh` then starts from nothing."""
+        if self._newest is None or self.readable(self._number) == self._newest:
+            return False
+        self._newest = None
+        return True
 
     def _poll(self) -> bool:
         """Read new ledger data without a listing, which costs ten times more. Return whether that reached the end."""
@@ -158,7 +170,8 @@ class ArchiveLog:
                 break
             try:
                 record = self._require(number)
-                self._check_link(record, self.head)
+                if not self.allows_gap or number - 1 == self._number or self.readable(number - 1):
+                    self._check_link(record, self.head)
             except ArchiveDamaged:
                 if self._last_number(number) == number:
                     raise
@@ -187,10 +200,10 @@ class ArchiveLog:
             numbers = (int(found[1]) for one in page if (found := _RECORD_PATH.fullmatch(one["path"])))
             yield from (one for one in numbers if one >= first)
 
-    def _get(self, number: int, is_poll: bool = False) -> Record | None:
+    def _get(self, number: int, is_poll: bool = False, limit: float = inf, version: str | None = None) -> Record | None:
         path = record_path(number)
         try:
-            stored = self._client.get(path, path)
+            stored = self._client.get(path, path, version)
         except FileNotFoundError:
             return None
         except StoreFailed as error:
@@ -201,7 +214,9 @@ class ArchiveLog:
             if (is_poll and self._denies_missing) or number not in self._numbers(number):
                 self._denies_missing = True
                 return None
-            stored = self._client.get(path, path)
+            stored = self._client.get(path, path, version)
+        if stored.meta["size"] > limit:
+            return None
         if stored.meta["size"] > ARCHIVE_RECORD.maximum:
             raise ArchiveDamaged(f"{ARCHIVE_RECORD.exceeded(f'Record {path}')}.")
         with translate_errors(path):
@@ -223,10 +238,10 @@ class ArchiveLog:
             paths = f"{record_path(number)} and {record_path(number + 1)}"
             raise ArchiveDamaged(f"Records {paths} belong to different archives.")
 
-    def read(self, number: int, previous: Head | None = None) -> Record:
+    def read(self, number: int, previous: Head | None = None, fetched: Record | None = None) -> Record:
         """Return a record, or raise Moved if it is obsolete. The state before it, if you have it, saves a request."""
         try:
-            record = self._newest if self._newest is not None and number == self._number else self._require(number)
+            record = (self._newest if number == self._number else fetched) or self._require(number)
             self._check_link(record, previous)
         except ArchiveDamaged:
             self._find_newest(self._newest)
@@ -258,15 +273,28 @@ class ArchiveLog:
                 return {file.digest for one in indexes if one is not None for file in one.files}
         return set()
 
-    def segments(self, head: Head, after: Head | None = None) -> Iterator[tuple[Segment, Record]]:
+    def state_at(self, head: Head, seqno: int) -> Head | None:
+        """Return an `after` for `segments` that skips the records up to `seqno`, even if they are lost."""
+
+        def end_of(number: int) -> int:
+            return record.head.seqno if (record := self.readable(number)) else 0
+
+        record = self.readable(bisect_right(range(head.number), seqno, min(head.start, head.number), key=end_of))
+        if record is None or not isinstance(record.change, Segment) or record.change.first_seqno > seqno + 1:
+            return None
+        return record.head.model_copy(update={"number": record.head.number - 1, "digest": record.previous})
+
+    def segments(self, head: Head, after: Head | None = None, window: int = 1) -> Iterator[tuple[Segment, Record]]:
         """Yield the segments from the end of the closed chunks of `head` to its end. The first may overlap the chunks.
 
-        `after` is a state that the caller has already applied. Raises Moved.
+        `after` is a state that the caller has already applied. `window` records are read concurrently. Raises Moved.
         """
         if after is not None and after.number >= head.number and after.digest != head.digest:
             raise ArchiveDamaged(f"Record {record_path(after.number)} was deleted or replaced after it was read.")
-        for number in range(max(head.start, after.number + 1 if after is not None else 1), head.number + 1):
-            record = self.read(number, after)
+        numbers = range(max(head.start, after.number + 1 if after is not None else 1), head.number + 1)
+        fetched = map_ahead(lambda number: self.readable(number, _PREFETCH_BYTES), numbers, window)
+        for number in numbers:
+            record = self.read(number, after, next(fetched) if window > 1 and len(numbers) > 2 else None)
             after = record.head
             if isinstance(record.change, Segment):
                 yield record.change, record

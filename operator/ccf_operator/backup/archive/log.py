@@ -44,7 +44,7 @@ _HINT_STEP = 100
 """The number of deleted records after which the hint for listings is written again."""
 _PREFETCH_BYTES = 4 << 20
 """Larger records are read one at a time, which limits the memory of concurrent reads."""
-_RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
+RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
 
 
 class Moved(ValueError):
@@ -197,7 +197,7 @@ class ArchiveLog:
 
     def _numbers(self, first: int) -> Iterator[int]:
         for page in self._client.pages(ARCHIVE, after=record_path(first - 1) if first > 1 else None):
-            numbers = (int(found[1]) for one in page if (found := _RECORD_PATH.fullmatch(one["path"])))
+            numbers = (int(found[1]) for one in page if (found := RECORD_PATH.fullmatch(one["path"])))
             yield from (one for one in numbers if one >= first)
 
     def _get(self, number: int, is_poll: bool = False, limit: float = inf, version: str | None = None) -> Record | None:

@@ -194,17 +194,19 @@ class BackupStore:
         except StoreFailed as error:
             # A server can store the content and then reject the request's lock. That must not pass as a locked copy.
             is_invalid = error.status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_IMPLEMENTED)
-            if is_invalid or not error.is_refusal or not self._is_intact(digest):
-                raise
+            with suppress(FileNotFoundError, StoreFailed):
+                if error.is_refusal and not is_invalid and self.is_intact(digest):
+                    return
+            raise
 
-    def _is_intact(self, digest: str) -> bool:
+    def is_intact(self, digest: str) -> bool:
+        """Download a file, and return whether it matches its digest. Raises FileNotFoundError or Archived."""
         read = hashlib.sha256()
-        with suppress(FileNotFoundError, StoreFailed), translate_errors(f"file {digest}"):
+        with translate_errors(f"file {digest}"):
             for piece in read_pieces(self.client.get(f"{FILES}/{digest}", f"file {digest}"), _DOWNLOAD_PIECE):
                 read.update(piece)
                 self._advance()
-            return read.hexdigest() == digest
-        return False
+        return read.hexdigest() == digest
 
     def probe_file(self, digest: str) -> None:
         """Check that a file can be read, without downloading it. Raises FileNotFoundError or Archived."""

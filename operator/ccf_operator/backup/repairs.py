@@ -47,7 +47,7 @@ class Repairs:
             self._store.read_file(file.digest, target)
         except (Corrupted, FileNotFoundError, Archived) as error:
             target.unlink(missing_ok=True)
-            self._upload(file, error)
+            self.upload(file, str(error))
             self._store.read_file(file.digest, target)
 
     def replace_archived(self, files: Sequence[StoredFile], stored: Mapping[str, StoredObject]) -> None:
@@ -67,12 +67,13 @@ class Repairs:
         try:
             self._store.probe_file(file.digest)
         except (FileNotFoundError, Archived) as error:
-            self._upload(file, error)
+            self.upload(file, str(error))
             return True
         return False
 
-    def _upload(self, file: StoredFile, error: Exception) -> None:
-        self._say("uploading file again", file=file.name, why=str(error))
+    def upload(self, file: StoredFile, why: str) -> None:
+        """Replace a stored file. Raises FileNotFoundError if the volume lacks it."""
+        self._say("uploading file again", file=file.name, why=why)
         if file.name not in self._sources:
             raise FileNotFoundError(f"File {file.name} is no longer on the volume.")
         self._store.replace_file(self._sources[file.name], file.digest, file.size)

@@ -5,14 +5,16 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from concurrent.futures import Executor, Future
+from contextlib import suppress
 from math import inf
 from pathlib import Path
 
 from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive.auditing import Auditor
 from ccf_operator.backup.archive.claiming import describe_error
 from ccf_operator.backup.archive.live_ledger import NotWritten
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
-from ccf_operator.backup.archive.records import Head
+from ccf_operator.backup.archive.records import ArchiveDamaged, Record
 from ccf_operator.backup.archive.shipping import Shipper
 from ccf_operator.backup.object_store import BackupStore, Corrupted, digest_file
 from ccf_operator.backup.pruning import delete_unneeded_files
@@ -28,7 +30,7 @@ from ccf_operator.stage.surveying import Say
 
 OWNER_CHECK_INTERVAL = 25.0
 REOPEN_INTERVAL = 3600.0
-"""Reopening renews the credentials and the Object Lock date, and uploads files again that have left the storage."""
+"""Reopening renews the Object Lock date, and finds the records and files that have left the storage."""
 SNAPSHOT_RATE = 256 << 10
 """Snapshots are uploaded at no more than this many bytes per second on average, or as fast as the ledger grows."""
 _GRACE = 2.0
@@ -36,6 +38,8 @@ _GRACE = 2.0
 _MAX_PAUSE = 5.0
 _STUCK_AFTER = 60.0
 """Seconds of one kind of failure after which the archiver reopens the storage and the volume, or exits."""
+_MAX_REREAD = 1 << 16
+"""The size up to which each check of the owner also reads the newest record again."""
 _RACES = (NotWritten, Moved, FileNotFoundError)
 
 
@@ -57,9 +61,11 @@ class Archiver:
         self._jobs: dict[str, Future[None]] = {}
         self._error: Exception | None = None
         self._current_at, self._is_current, self._due_at = clock(), False, -inf
+        self._auditor = Auditor(volume, order.generation, say, clock)
+        self._last_shipper: Shipper | None = None
         self._open(None)
 
-    def _open(self, known: Head | None) -> None:
+    def _open(self, known: Record | None) -> None:
         self._store, self._known = self._open_store(), known
         self._store.client.parallel_parts = 1  # This pod runs permanently, so memory matters more than speed.
         self.log = ArchiveLog(self._store, self._clock)
@@ -72,11 +78,17 @@ class Archiver:
 
     def report(self) -> ArchiveReport:
         """Return the current state. Any thread can call this."""
-        head, error, age = self.log.head or self._known, self._error, self._clock() - self._current_at
+        newest = self.log.newest or self._known
+        head = newest.head if newest is not None else None
+        error = self._error
+        age = self._clock() - self._current_at
         is_late = age > self._order.interval + _GRACE
         is_shown = error is not None and (is_late or not isinstance(error, _RACES))
-        report = describe_error(error, head) if error and is_shown else rules.describe(head)
-        report.result, report.lag_seconds = Result.WORKING, 0.0 if self._is_current and not is_late else round(age, 1)
+        if not is_shown:
+            error = self._auditor.problem or (self._last_shipper.problem if self._last_shipper is not None else None)
+        report = describe_error(error, head) if error else rules.describe(head)
+        report.result = Result.DAMAGED if isinstance(error, ArchiveDamaged) else Result.WORKING
+        report.lag_seconds = 0.0 if self._is_current and not is_late else round(age, 1)
         return report
 
     def run(self, advance: Callable[[], None]) -> ArchiveReport:
@@ -111,7 +123,7 @@ class Archiver:
             raise Damaged(str(self._error))  # The operator then chooses another node.
         is_due = is_stuck or now - self._opened_at >= REOPEN_INTERVAL
         if is_due and all(job.done() for job in self._jobs.values()):
-            self._open(self.log.head or self._known)
+            self._open(self.log.newest or self._known)
         self._check_owner()
         if (started := self._clock()) < self._due_at:
             return
@@ -122,26 +134,45 @@ class Archiver:
         self._is_current = head is not None and (head.service, head.tx_id) == (self._order.service, commit)
         if head is not None and head.service == self._order.service and commit.seqno < head.seqno:
             raise NotWritten(f"The node has committed only {commit}, and the archive ends at {head.tx_id}.")
-        shipper = self._shipper or Shipper(self._order, self._volume, self._store, self.log, self._clock)
-        self._shipper = shipper
+        shipper = self._shipper or Shipper(
+            self._order, self._volume, self._store, self.log, self._clock, self._last_shipper
+        )
+        self._shipper = self._last_shipper = shipper
         shipper.ship(commit, self._after_chunk)
         self._current_at, self._is_current, self._due_at = started, True, started + self._order.interval
         survey, closed = shipper.survey, shipper.indexer.seqno
         self._start("upload a snapshot", lambda: self._upload_snapshot(shipper, survey, closed))
         self._start("delete old records", self.log.compact)
+        self._start("check the archive", lambda: self._auditor.audit(shipper, self._store))
 
     def _after_chunk(self, name: str) -> None:
         self._say("stored", file=name)
         self._error = None
         self._check_owner()
+        if self._shipper is None:
+            raise Moved("The archive's newest record has changed.")
 
     def _check_owner(self) -> None:
         if self._clock() - self._checked_at >= OWNER_CHECK_INTERVAL:
-            self.log.refresh()
+            if self._shipper is not None and not self._is_newest_intact():
+                self._open(self.log.newest)
+            if self._shipper is None:
+                self.log.resume(self._known)
             self._checked_at = self._clock()
         rules.check_writer(self.log.head, self._order)
         if self._order.site.name is not None:
             self.log.require_conditional_writes()
+
+    def _is_newest_intact(self) -> bool:
+        """Refresh the log. If its newest record was lost, another site's claim can have the same number."""
+        with suppress(ArchiveDamaged):
+            self.log.refresh()
+            newest = self.log.newest
+            if newest is None or len(newest.body) > _MAX_REREAD:
+                return True
+            stored = self.log.readable(newest.head.number)
+            return stored is not None and stored.head.digest == newest.head.digest
+        return False
 
     def _start(self, name: str, work: Callable[[], None]) -> None:
         """Start a job unless its previous run is unfinished. The archive is complete even if the job fails."""

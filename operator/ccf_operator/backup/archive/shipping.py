@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from math import inf
 from pathlib import Path
 
-from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive import damage, rules
 from ccf_operator.backup.archive.claiming import describe_error
 from ccf_operator.backup.archive.indexing import Indexer
 from ccf_operator.backup.archive.live_ledger import LiveLedger, NotWritten
-from ccf_operator.backup.archive.log import MARKER, ArchiveLog, Moved
-from ccf_operator.backup.archive.records import Handover, Segment
+from ccf_operator.backup.archive.log import MARKER, ArchiveLog, Moved, record_path
+from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_reading import read_catalog
+from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import FILES, BackupStore
-from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.backup.store_errors import Archived, StoreFailed
 from ccf_operator.backup.verification import service_chain
 from ccf_operator.ccf.ledger.entries import Damaged, TornTail
-from ccf_operator.ccf.ledger.survey import survey_entries
+from ccf_operator.ccf.ledger.survey import Survey, survey_entries
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
 from ccf_operator.model.txid import TxID
 
@@ -34,6 +35,7 @@ class Shipper:
     """Ships one volume's ledger. `survey` is the state of the verification at the last transaction that it shipped.
 
     After StoreFailed, Moved, NotWritten or FileNotFoundError, call `ship` again. Refused and Damaged are permanent.
+    If the stored index is lost, that of the `previous` shipper saves uploading the files again.
     """
 
     def __init__(
@@ -43,18 +45,50 @@ class Shipper:
         store: BackupStore,
         log: ArchiveLog,
         clock: Callable[[], float] = time.monotonic,
+        previous: Shipper | None = None,
     ) -> None:
         self._order, self._log, self._clock = order, log, clock
         self.ledger = LiveLedger(volume, order.generation)
         self._require_related(store)
-        self._index = log.manifest(log.head) if log.head is not None else None
-        if self._index is None:
+        self.index: Manifest | None = None
+        self._damaged: list[int] = []
+        if log.head is not None:
+            try:
+                self.index = log.manifest(log.head)
+            except (ArchiveDamaged, Archived):
+                self.index = previous.index if previous is not None else None
+                self._damaged = [log.head.index or 0]
+            needed = self.needed_records
+            unlisted = set(needed) - log.listed(needed.start)
+            self.check_records({*unlisted, *needed[-2:], *(previous.damaged if previous is not None else ())})
+        if self.index is None:
             with suppress(FileExistsError):
                 store.client.create(f"{FILES}/{MARKER}", b"The archive at this location needs these files.\n")
-        self.indexer = Indexer(order, store, self.ledger, self._index)
+        self.indexer = Indexer(order, store, self.ledger, self.index)
         self.survey = self.indexer.survey
         self._indexed_at, self._has_shipped = -inf, False
         self._backlog = 0
+
+    @property
+    def needed_records(self) -> range:
+        """The numbers of the records that a new reader needs."""
+        return damage.needed_records(self._log.head) if self._log.head is not None else range(0)
+
+    @property
+    def damaged(self) -> list[int]:
+        """The needed records that are known to be unusable. `ship` replaces them as soon as it can write an index."""
+        return [number for number in self._damaged if number in self.needed_records]
+
+    @property
+    def problem(self) -> ArchiveDamaged | None:
+        """The error to report while there are damaged records."""
+        damaged = self.damaged
+        return ArchiveDamaged(f"Record {record_path(damaged[0])} is missing or unusable.") if damaged else None
+
+    def check_records(self, numbers: Iterable[int]) -> None:
+        """Read records, and add the unusable ones to `damaged`. Any thread can call this."""
+        if (head := self._log.head) is not None:
+            self._damaged += damage.damaged_records(self._log, head, numbers)
 
     def _require_related(self, store: BackupStore) -> None:
         head = self._log.head
@@ -93,8 +127,8 @@ class Shipper:
             self._backlog += indexer.chunks[-1].size * waiting // (indexer.seqno - file.first + 1)
             after_chunk(file.path.name)
         if self._is_index_due():
-            self._log.append_index(self._order, index := indexer.manifest())
-            self._index, self._indexed_at = index, self._clock()
+            self._append_index(index := indexer.manifest())
+            self.index, self._indexed_at = index, self._clock()
         if not self._archived:  # CCF closes a chunk when a service opens.
             raise NotWritten(f"The volume's closed chunks end at seqno {indexer.seqno}, before the service opened.")
         self._append_segments(commit)
@@ -113,14 +147,43 @@ class Shipper:
             return True
         if indexer.seqno < head.indexed_seqno:
             return False
-        if self._index is None or self._index.snapshots != indexer.snapshots:
+        if self.damaged or self.index is None or self.index.snapshots != indexer.snapshots:
             return True
         if head.ownership.owner != self._order.site:  # An idle network also records a new site name or UID.
             return True
-        if self._order.versions not in (None, self._index.versions):  # A standby checks its image against them.
+        if self._order.versions not in (None, self.index.versions):  # A standby checks its image against them.
             return True
         is_time = self._backlog > BACKLOG or self._clock() - self._indexed_at >= self.index_interval
-        return is_time and self._index.chunks != tuple(indexer.chunks)
+        return is_time and self.index.chunks != tuple(indexer.chunks)
+
+    def _append_index(self, index: Manifest) -> None:
+        if self.damaged and (head := self._log.head) is not None:
+            damage.require_no_rival(self._log, head)
+            if self._archived:
+                self._log.rewrite(self._order, index, self._archived_segments(head))
+                return
+        try:
+            self._log.append_index(self._order, index)
+        except (ArchiveDamaged, Archived):
+            self.check_records(self.needed_records)
+            if not (self.damaged and self._archived):
+                raise
+            self._append_index(index)
+
+    def _archived_segments(self, head: Head) -> Iterator[tuple[Segment, bytes]]:
+        """Yield the volume's entries from the end of the closed chunks to the end of the archive."""
+        survey = self.indexer.survey
+        while survey.signed_seqno < head.seqno:
+            survey, segment, entries = self._read_segment(survey, head.seqno)
+            _check_end(survey, head)
+            yield segment, entries
+
+    def _read_segment(self, after: Survey, limit: int) -> tuple[Survey, Segment, bytes]:
+        first = after.signed_seqno + 1
+        if not (entries := self.ledger.read(first, limit)):
+            raise Damaged(f"The entries from seqno {first} are missing or incomplete.")
+        survey = survey_entries(after.verified, entries)
+        return survey, Segment(service=survey.service_key, first_seqno=first, tx_id=survey.last_signed), entries
 
     def _append_segments(self, commit: TxID) -> None:
         if self.survey.signed_seqno < self.indexer.seqno <= self._archived:
@@ -128,19 +191,20 @@ class Shipper:
         while True:
             head, first = self._log.head, self.survey.signed_seqno + 1
             assert head is not None
-            if first == head.seqno + 1 and self.survey.last_signed != head.tx_id:
-                raise rules.Refused(f"The archive ends at {head.tx_id}, but the volume has {self.survey.last_signed}.")
+            _check_end(self.survey, head)
             if first > commit.seqno:
                 return
             # Entries that the archive already has are only verified.
-            entries = self.ledger.read(first, min(head.seqno, commit.seqno) if first <= head.seqno else commit.seqno)
-            if not entries:
-                raise Damaged(f"The entries from seqno {first} are missing or incomplete.")
-            survey = survey_entries(self.survey.verified, entries)
+            limit = min(head.seqno, commit.seqno) if first <= head.seqno else commit.seqno
+            survey, segment, entries = self._read_segment(self.survey, limit)
             if first > head.seqno:
-                segment = Segment(service=survey.service_key, first_seqno=first, tx_id=survey.last_signed)
                 self._log.append(self._order, segment, entries)
             self.survey = survey
+
+
+def _check_end(survey: Survey, head: Head) -> None:
+    if survey.signed_seqno == head.seqno and survey.last_signed != head.tx_id:
+        raise rules.Refused(f"The archive ends at {head.tx_id}, but the volume has {survey.last_signed}.")
 
 
 def hand_over(order: ArchiveOrder, volume: Path, store: BackupStore) -> ArchiveReport:
@@ -166,6 +230,8 @@ def _hand_over(order: ArchiveOrder, volume: Path, store: BackupStore, log: Archi
             shipper = Shipper(order, volume, store, log)
             shipper.ship(order.tx_id)
             break
+    if (problem := shipper.problem) is not None:
+        raise problem
     with suppress(NotWritten):
         later = shipper.ledger.read(order.tx_id.seqno + 1, inf)
         # A recovery candidate signs its own entries after the stopped service's last signature.

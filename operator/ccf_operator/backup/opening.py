@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
 from ccf_operator.backup import azure, gcs, s3, volume
 from ccf_operator.backup.object_store import BackupStore, RateLimit
 from ccf_operator.backup.store_client import StoreClient
+from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import Location, Provider
+from ccf_operator.contract.backup_report import Failure
 
 REQUEST_TIMEOUT = timedelta(minutes=10)
 """The default time limit for a request to backup storage, including retries."""
@@ -26,14 +29,41 @@ def open_store(
 
     For a bucket, `mounted` is the directory of the credentials Secret. Otherwise, it is the mount path of the PVC that
     holds the backups. Raises OSError if the credentials cannot be read, and BadInput if a credential or a setting is
-    not valid.
+    not valid. The store follows later changes of the mounted files, such as a rotated CA bundle.
     """
-    return BackupStore(_client(location, mounted, patience), RateLimit(bytes_per_second), advance)
+    if location.bucket is None:
+        client = volume.open_volume(mounted, location.prefix)
+    else:
+        client = _following_changes(mounted, lambda: _client(location, mounted, patience))
+    return BackupStore(client, RateLimit(bytes_per_second), advance)
+
+
+def _following_changes(mounted: Path, connect: Callable[[], StoreClient]) -> StoreClient:
+    used = _file_versions(mounted)
+
+    def reconnect() -> StoreClient | None:
+        nonlocal used
+        if (current := _file_versions(mounted)) in (used, None):
+            return None
+        try:
+            renewed = connect()
+        except (OSError, ValueError) as error:
+            raise StoreFailed(Failure.ACCESS_DENIED, f"The changed storage settings are not valid. {error}") from None
+        used = current
+        return renewed
+
+    client = connect()
+    client.reconnect = reconnect
+    return client
+
+
+def _file_versions(directory: Path) -> dict[str, int] | None:
+    with suppress(OSError):  # The kubelet may be replacing the files.
+        return {path.name: path.stat().st_ctime_ns for path in directory.iterdir() if path.is_file()}
+    return None
 
 
 def _client(location: Location, mounted: Path, patience: timedelta) -> StoreClient:
-    if location.bucket is None:
-        return volume.open_volume(mounted, location.prefix)
     match location.provider:
         case Provider.S3:
             return s3.client(location, mounted, patience)

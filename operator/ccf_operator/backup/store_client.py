@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Protocol, TypedDict
 import obstore
 from obstore.exceptions import AlreadyExistsError, GenericError
 
-from ccf_operator.backup.store_errors import StoreFailed, UnlistableObject, error_code, translate_errors
+from ccf_operator.backup.store_errors import Interrupted, StoreFailed, UnlistableObject, error_code, translate_errors
 from ccf_operator.contract.backup_report import Failure
 
 if TYPE_CHECKING:
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 PART = 8 << 20
 """The size in bytes of one part of an upload. Together with `PARALLEL`, it limits the copier's memory use."""
 PARALLEL = 4
+_RESETS = 3
 
 
 class Uploader(Protocol):
@@ -51,6 +52,13 @@ class LibraryUploader:
 
     def put(self, path: str, content: bytes, exclusive: bool) -> None:
         """See `Uploader.put`."""
+        # The library does not repeat a conditional write after a reset. MinIO resets a connection after it refuses one.
+        for _ in range(_RESETS if exclusive else 0):
+            with suppress(Interrupted):
+                return self._put_once(path, content, exclusive)
+        return self._put_once(path, content, exclusive)
+
+    def _put_once(self, path: str, content: bytes, exclusive: bool) -> None:
         with translate_errors(path):
             try:
                 obstore.put(
@@ -120,6 +128,17 @@ class StoreClient:
         self.earlier_versions, self._list_objects = earlier_versions, list_objects
         self._create_only = create_only
         self.parallel_parts = PARALLEL
+        self.reconnect: Callable[[], StoreClient | None] = lambda: None
+        """Returns a new client if the settings have changed. This client then uses its connections."""
+
+    def _current_store(self) -> AnyStore:
+        if (renewed := self.reconnect()) is not None:
+            self._store = renewed._store
+            self._uploaders = renewed._uploaders
+            self._create_only = renewed._create_only
+            self._list_objects = renewed._list_objects
+            self.earlier_versions = renewed.earlier_versions
+        return self._store
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[Sequence[Listed]]:
         """List the objects in a directory. An object can appear twice. Unprintable characters in a path become `?`.
@@ -128,7 +147,7 @@ class StoreClient:
         """
         try:
             with translate_errors(f"the list of objects in {directory}/"):
-                yield from obstore.list(self._store, directory, offset=after)
+                yield from obstore.list(self._current_store(), directory, offset=after)
         except UnlistableObject:
             if self._list_objects is None:
                 raise
@@ -140,7 +159,7 @@ class StoreClient:
     def directories(self, path: str) -> Sequence[str]:
         """Return the paths of the directories in the directory `path`, which is empty for the prefix itself."""
         with translate_errors(f"the list of directories in {f'{path}/' if path else 'the location'}"):
-            return obstore.list_with_delimiter(self._store, path or None)["common_prefixes"]
+            return obstore.list_with_delimiter(self._current_store(), path or None)["common_prefixes"]
 
     def get(self, path: str, what: str, version: str | None = None) -> GetResult:
         """Start to read an object. `what` names it in errors. Raises FileNotFoundError or Archived."""
@@ -162,7 +181,7 @@ class StoreClient:
 
     def _get(self, path: str, options: GetOptions) -> GetResult:
         try:
-            return obstore.get(self._store, path, options=options)
+            return obstore.get(self._current_store(), path, options=options)
         except FileNotFoundError as error:
             code = error_code(str(error))
         if code not in ("NoSuchKey", "NoSuchVersion", "BlobNotFound"):
@@ -226,7 +245,8 @@ class StoreClient:
             if error.failure not in (Failure.ACCESS_DENIED, Failure.OBJECT_ARCHIVED):
                 raise
             # S3 denies the read of a missing object to a client that may list only a part of the bucket.
-            return any(one["path"] == path for page in self.pages(path.rpartition("/")[0]) for one in page)
+            pages = self.pages(path.rpartition("/")[0], after=path[:-1])
+            return any(listed["path"] == path for page in pages for listed in page)
         return True
 
     def _has_content(self, path: str, content: bytes) -> bool:
@@ -241,9 +261,10 @@ class StoreClient:
     def delete(self, path: str) -> None:
         """Delete an object if it exists."""
         with translate_errors(path), suppress(FileNotFoundError):  # Another copier may have deleted it first.
-            obstore.delete(self._store, path)
+            obstore.delete(self._current_store(), path)
 
     def _upload(self, write: Callable[[Uploader], None]) -> None:
+        store = self._current_store()
         uploaders = self._uploaders
         for index, uploader in enumerate(uploaders):
             try:
@@ -257,6 +278,6 @@ class StoreClient:
                 if error.failure is not Failure.REQUEST_REJECTED or uploader is uploaders[-1]:
                     raise
             else:
-                if index:
+                if index and store is self._store:
                     self._uploaders = uploaders[index:]
                 return

@@ -39,6 +39,10 @@ class Archived(StoreFailed):
     """The object is in an archive tier, from which it cannot be read."""
 
 
+class Interrupted(StoreFailed):
+    """The connection was reset during a request, which the server may have applied."""
+
+
 class UnlistableObject(StoreFailed):
     """The storage library abandoned a listing at one object, such as a key with `//` or a loop of symbolic links."""
 
@@ -91,6 +95,8 @@ def request_failed(what: str, error: str, denied: bool = False) -> StoreFailed:
     why = f"The storage request for {what} failed: {_summary(text, debug_output)}"
     if (advice := _scheme_advice(error) or _ADVICE.get(failure)) is not None:
         why = f"{why.rstrip('.')}. {advice}"
+    if "kind: Interrupted" in debug_output:
+        return Interrupted(failure, why)
     if "Unable to walk dir" in text:
         return UnlistableObject(failure, why)
     kind = Archived if failure is Failure.OBJECT_ARCHIVED else Locked if _LOCKED.search(text) else StoreFailed

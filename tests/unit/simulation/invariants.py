@@ -353,7 +353,7 @@ class Invariants:
                 if process is None or not process.alive or not claim.lineages[generation]:
                     continue
                 now = [claim.generations[n].entries for n in claim.lineages[generation]]
-                known = self._ancestors.setdefault((name, generation), [list(entries) for entries in now])
+                known = self._ancestors.setdefault((claim.uid, generation), [list(entries) for entries in now])
                 if now != known:
                     raise Violation(f"the ledger that {node} reads on {name} has been changed")
 

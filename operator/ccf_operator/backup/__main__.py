@@ -11,8 +11,10 @@ import argparse
 import errno
 import os
 import sys
+import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -25,7 +27,10 @@ from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.following import Follower
 from ccf_operator.backup.archive.log import ArchiveLog
 from ccf_operator.backup.archive.restoring import restore_archive
+from ccf_operator.backup.archive.serving import read_quorum_age
 from ccf_operator.backup.archive.shipping import hand_over
+from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals, start_signalling
+from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.copying import copy_ledger
 from ccf_operator.backup.finding import find_stored
 from ccf_operator.backup.manifest import BadManifest
@@ -168,7 +173,9 @@ def _archive(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveReport:
     node, activity = NodeFiles(order.node_address, BRIEF, None, order.node_id), Activity(say)
     open_at = partial(open_store, order.location, options.store, patience=_RECORD_TIMEOUT, advance=activity.advance)
     archiver = Archiver(order, options.volume, open_at, node.commit, ThreadPoolExecutor(2), activity.say)
-    with serve_progress(_Served(archiver.report), options.listen):
+    signals = ArchiverSignals(order, partial(read_quorum_age, order.node_address, order.node_id))
+    _signal(order, options, lambda store: signals.step(store, archiver.log, archiver.report()))
+    with serve_progress(_Served(lambda: signals.complete(archiver.report())), options.listen):
         # The main thread only waits, so it handles SIGTERM even while a request hangs.
         return run_with_deadline(lambda: archiver.run(activity.advance), activity, REQUEST_TIMEOUT)
 
@@ -180,14 +187,29 @@ def _hand_over(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveRepor
 
 
 def _claim(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveReport:
-    return claim(order, ArchiveLog(open_store(order.location, options.store, patience=_CLAIM_TIMEOUT)))
+    log = _open_for_claim(order, options)
+    while (report := claim(order, log)).result is archive.Result.WORKING:
+        time.sleep(1)
+    return report
+
+
+def _open_for_claim(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveLog:
+    return ArchiveLog(open_store(order.location, options.store, patience=_CLAIM_TIMEOUT))
 
 
 def _follow(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveReport:
     log = ArchiveLog(open_store(order.location, options.store, patience=_RECORD_TIMEOUT))
     follower = Follower(options.volume, order, log, open_store(order.location, options.store), say)
-    with serve_progress(_Served(follower.report), options.listen):
+    signals = FollowerSignals(order, lambda: _open_for_claim(order, options).require_conditional_writes())
+    _signal(order, options, lambda store: signals.step(store, follower.report()))
+    with serve_progress(_Served(lambda: signals.complete(follower.report())), options.listen):
         return follower.run()
+
+
+def _signal(order: ArchiveOrder, options: argparse.Namespace, step: Callable[[SignalStore], None]) -> None:
+    unlocked = replace(order.location, object_lock_mode=None)  # A lock would keep thousands of versions a day.
+    open_at = partial(open_store, unlocked, options.store, patience=_CLAIM_TIMEOUT)
+    start_signalling(step, lambda: SignalStore(open_at().client), say)
 
 
 def _run(

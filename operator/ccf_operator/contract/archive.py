@@ -14,6 +14,7 @@ from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
+from ccf_operator.contract.site_signals import Standbys
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 
 
@@ -58,6 +59,8 @@ class ArchiveOrder(ApiModel):
     """The epoch in which an administrator confirmed that the owner is fenced."""
     fenced_at: datetime | None = None
     """When the administrator confirmed that."""
+    has_unusable_image: bool = False
+    """Whether a follower must tell the active site that the standby's image is not shown to work."""
     to_site: str | None = None
     tx_id: RecordedTxID | None = None
     """The signature at which a handed-over ledger must end."""
@@ -108,6 +111,10 @@ class ArchiveReport(ApiModel):
     """When the owner last confirmed that its service has a quorum. Release 0.3.0 confirms nothing."""
     is_copy: bool | None = None
     """Whether that confirmation was written for another bucket or prefix."""
+    silent_since: datetime | None = None
+    """When the owner last showed that it archives here, if that is too long ago."""
+    standbys: Standbys | None = None
+    """The acknowledgements, once an archiver has read them."""
     lag_seconds: float | None = None
     """For how long the oldest known transaction that this pod has not processed has been waiting."""
     stopped_by: int | None = None

@@ -98,6 +98,10 @@ class NodeFiles:
         except (ValueError, KeyError, TypeError) as error:
             raise FileUnavailable(f"the response with status {response.status} has no TxID") from error
 
+    def query(self, path: str) -> object:
+        """Return the JSON response of an endpoint. Raises ValueError for any other content."""
+        return load_json(self._get(path)[1])
+
     def find(self, directory: str, query: str = "") -> str | None:
         """Search for a file at the endpoint `directory`, and return the file name that the node redirects to.
 

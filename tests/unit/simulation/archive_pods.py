@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import hashlib
 import pickle
+from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import claim, describe_error
+from ccf_operator.backup.archive.expiry import WATCH
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
 from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
+from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result, Task
@@ -89,12 +92,41 @@ class ArchivePod:
         self._caught_up_at = self.created_at
         self._versions: LedgerVersions | None = None
         self.free_bytes = 9 << 30
+        self.ticked_at = self.created_at
+        self.signals: ArchiverSignals | FollowerSignals | None = None
+        if self.task is Task.ARCHIVE:
+            self.signals = ArchiverSignals(self.order, self.quorum_age)
+        elif self.task is Task.FOLLOW:
+            self.signals = FollowerSignals(self.order, self.log.require_conditional_writes)
+
+    def quorum_age(self) -> timedelta | None:
+        ccf = self.cluster.ccf
+        node = ccf.processes.get(self.order.node or "")
+        leader = ccf.leader(self.order.service)
+        return timedelta(0) if node and leader and node.runs and node.side == leader.side else None
+
+    def signal(self) -> None:
+        """Do one step of the thread that exchanges heartbeats and acknowledgements."""
+        if self.signals is None or self.report is None or self.ended or not self.cluster.machines[self.machine].on:
+            return
+        with suppress(StoreFailed):
+            if isinstance(self.signals, ArchiverSignals):
+                self.signals.step(self.log.signals, self.log, self.report)
+            else:
+                self.signals.step(self.log.signals, self.report)
+        self.signals.complete(self.report)
+
+    def skip_watch(self) -> None:
+        """Let the watch of a claim end at its next tick, as if it had begun earlier."""
+        began_at, first_seen = self.log.watched
+        self.log.watched = (began_at - WATCH, first_seen)
 
     def kill(self) -> None:
         if self.machine is not None:
             self.ended = self.ended or Terminated(137, "Error", finished_at=self.connection.bucket.now)
 
     def tick(self, now: datetime) -> None:
+        self.ticked_at = now
         self.machine = self.machine or self._schedule()
         if self.machine is None or self.ended is not None:
             return
@@ -119,6 +151,7 @@ class ArchivePod:
         elif report.result is not Result.WORKING:
             text = report.model_dump_json(by_alias=True, exclude_none=True)
             self.ended = Terminated(int(report.result is not Result.DONE), message=text, finished_at=now)
+        self.signal()
 
     def _followed_ledger(self) -> Log:
         return self.cluster.claims[self.order.volume].generations.get(0, Generation(0)).entries

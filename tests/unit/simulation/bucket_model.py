@@ -35,8 +35,12 @@ class Bucket:
         self.delayed: list[tuple[str, bytes, bool]] = []
         self.now = datetime(2026, 1, 1, tzinfo=UTC)
         self.page_size = 1000
+        self.sites: list[Any] = []
         self.other_locations: list[Bucket] = []
         """The locations that any site of this bucket has moved to, so that all sites give them the same prefixes."""
+
+    def clock(self) -> datetime:
+        return self.now
 
     def seconds(self) -> float:
         return self.now.timestamp()
@@ -61,11 +65,14 @@ class Connection(StoreClient):
         super().__init__(cast(Any, None), [cast(Any, self)])
         self.bucket, self.is_down = bucket, False
         self.is_read_only = False
+        self.is_read_only = False
         self.next_uploads: list[Upload] = []
         self.requests = Counter[str]()
 
     def open_log(self) -> ArchiveLog:
-        return ArchiveLog(BackupStore(self), self.bucket.seconds)
+        log = ArchiveLog(BackupStore(self), self.bucket.seconds)
+        log.signals.now = self.bucket.clock
+        return log
 
     def send(self, method: str, path: str) -> None:
         self.requests[method] += 1
@@ -73,6 +80,8 @@ class Connection(StoreClient):
             raise StoreFailed(Failure.STORE_UNREACHABLE, f"The storage request for {path} failed.")
         if self.is_read_only and method in ("PUT", "DELETE"):
             raise StoreFailed(Failure.ACCESS_DENIED, f"The storage denied the request for {path}.", 403)
+        if self.is_read_only and method in ("PUT", "DELETE"):
+            raise StoreFailed(Failure.ACCESS_DENIED, f"The storage request for {path} failed: 403 AccessDenied.", 403)
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[list[Listed]]:
         bucket = self.bucket

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from datetime import timedelta
 
 from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
@@ -33,6 +34,7 @@ class Site(History):
         """The tasks whose pods make no progress."""
         self.deleted_pods: list[ArchivePod] = []
         """Pods that were deleted without a grace period. Each still does one round of its task."""
+        bucket.sites.append(self)
         self._created = 0
         self._other_locations: dict[str, Connection] = {}
 
@@ -70,12 +72,28 @@ class Site(History):
             connection.bucket.now = self.now
         if self.role is SiteRole.STANDBY:
             self._give_up_all()
+        self._stand_in_for_other_sites()
         for pod in [*self.archive_pods.values(), *self.deleted_pods]:
             if pod.task not in self.paused_tasks:
                 pod.tick(self.now)
             if pod.task is Task.FOLLOW and (report := pod.report) and report.service and report.tx_id:
                 self.invariants.record_archived(report.service, report.tx_id)
         self.deleted_pods = [pod for pod in self.deleted_pods if pod.task in self.paused_tasks]
+
+    def _unpaused_pods(self) -> list[ArchivePod]:
+        return [pod for pod in self.archive_pods.values() if pod.task not in self.paused_tasks]
+
+    def _stand_in_for_other_sites(self) -> None:
+        """Model the sites that a test does not advance. They keep signalling, but count as fenced in a promotion."""
+        others = [pod for site in self.bucket.sites if site is not self for pod in site._unpaused_pods()]
+        for pod in others:
+            if self.status.promotion is None and self.now - pod.ticked_at > timedelta(seconds=10):
+                pod.signal()
+        for claimer in self._unpaused_pods():
+            if claimer.log.watched is not None and claimer.ended is None:
+                began_at, _ = claimer.log.watched
+                if not any(pod.ticked_at > began_at and pod.quorum_age() is not None for pod in others):
+                    claimer.skip_watch()
 
     @property
     def connections(self) -> list[Connection]:
@@ -92,6 +110,7 @@ class Site(History):
         super().heal()
         for connection in self.connections:
             connection.is_down = False
+            connection.is_read_only = False
             connection.next_uploads.clear()
         self.paused_tasks.clear()
 
@@ -112,6 +131,10 @@ class Site(History):
         self._add_decision(Action.FAILOVER, token, fenced_site=fenced_site)
 
     def switch_over(self, to_site: str | None) -> None:
+        for pod in self._unpaused_pods():  # The administrator waits until the archiver has read the acknowledgements.
+            if pod.task is Task.ARCHIVE:
+                pod.signals.stepped_at = None
+                pod.signal()
         if self.status.recovery_token is not None:
             self.given_up.add(self.status.service.public_key)
             self._add_decision(Action.SWITCHOVER, self.status.recovery_token, to_site=to_site)

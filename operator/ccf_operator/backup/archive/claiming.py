@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
 from ccf_operator.backup.archive.records import ArchiveDamaged, Claim, Head
 from ccf_operator.backup.store_errors import StoreFailed
@@ -16,8 +17,13 @@ _RESULTS: dict[type[Exception], Result] = {
 
 
 def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
-    """Claim the archive, and report its final end. Without a site or confirmed fencing, only read the end."""
+    """Claim the archive, and report its final end. Without a site or confirmed fencing, only read the end.
+
+    While the result is Working, call this again with the same log.
+    """
     try:
+        if (held := hold_claim(order, log)) is not None:
+            return held
         if order.site.name is None and order.fenced_epoch is None:
             rules.check_owner(log.refresh(), order)
         else:

@@ -16,13 +16,14 @@ from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from itertools import islice
 from math import inf
 
 from ccf_operator.backup import manifest as manifests
 from ccf_operator.backup.archive import listing_hint, records, rules
 from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, Handover, Head, Index, Record, Segment
+from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import ARCHIVE, BackupStore
@@ -75,6 +76,10 @@ class ArchiveLog:
 
     def __init__(self, store: BackupStore, clock: Callable[[], float] = time.monotonic) -> None:
         self._client, self._clock = store.client, clock
+        self.signals = SignalStore(store.client)
+        self.watched: tuple[datetime, datetime] | None = None
+        """When a claim began to watch the owner's heartbeat, and the confirmation that it found then."""
+        self.has_created_archive = False
         self._newest: Record | None = None
         self._listed_at = -inf
         self._is_conditional = False
@@ -196,7 +201,7 @@ class ArchiveLog:
         return max(last, known)
 
     def _numbers(self, first: int) -> Iterator[int]:
-        for page in self._client.pages(ARCHIVE, after=record_path(first - 1) if first > 1 else None):
+        for page in self._client.pages(ARCHIVE, after=record_path(max(first - 1, 0))):
             numbers = (int(found[1]) for one in page if (found := RECORD_PATH.fullmatch(one["path"])))
             yield from (one for one in numbers if one >= first)
 
@@ -315,11 +320,12 @@ class ArchiveLog:
         """
         if self.head is not None and rules.is_applied(self.head, order, change):
             return self.head
-        return self._create(order, change, rules.advance(self.head, order, change, datetime.now(UTC)), body)
+        return self._create(order, change, rules.advance(self.head, order, change, self.signals.now()), body)
 
     def _create(self, order: ArchiveOrder, change: Change, head: Head, body: bytes) -> Head:
         record = Record(self.head.digest if self.head is not None else "", change, head, body)
         head.digest, content = records.dump(record)
+        self.has_created_archive |= head.number == 1
         ARCHIVE_RECORD.check(len(content), "The record")
         if order.site.name is not None:
             self.require_conditional_writes()

@@ -1,0 +1,47 @@
+"""Checks whether a Failover decision still holds when its claim is about to be written."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime, timedelta
+
+from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.signals import PERIOD
+from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
+from ccf_operator.contract.site_signals import Heartbeat
+
+LIFETIME = timedelta(hours=1)
+CLOCK_SKEW = timedelta(seconds=30)
+WATCH = 2 * PERIOD
+
+
+def hold_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport | None:
+    """Return an Expired report, a Working one while the fenced site is watched, or None if the claim can proceed."""
+    if order.fenced_at is None or (head := log.refresh()) is None or rules.is_owner(head, order):
+        return None
+    now = log.signals.now()
+    if now - order.fenced_at > LIFETIME:
+        return rules.describe(head, Result.EXPIRED, "The Failover decision is more than an hour old.")
+    if head.ownership.epoch != order.fenced_epoch or (served_at := _served_at(log)) is None:
+        return None
+    log.watched = log.watched or (now, served_at)
+    began_at, first_seen = log.watched
+    # A time in the future shows only a wrong clock. A late upload is new here, but has a time from before the watch.
+    if order.fenced_at + CLOCK_SKEW < served_at <= now or served_at > max(began_at, first_seen):
+        problem = (
+            f"Site {head.ownership.active_site} is not fenced. Its service had a quorum at "
+            f"{served_at:%Y-%m-%dT%H:%M:%SZ}, after the Failover decision."
+        )
+        return rules.describe(head, Result.EXPIRED, problem)
+    return rules.describe(head) if now - min(served_at, began_at) < WATCH else None
+
+
+def _served_at(log: ArchiveLog) -> datetime | None:
+    """Return the owner's last confirmation. One failed read does not end a watch."""
+    with suppress(StoreFailed):
+        heartbeat = log.signals.read(Heartbeat)
+        if heartbeat and log.head and heartbeat.owner == log.head.ownership.owner.uid:
+            return heartbeat.served_at
+    return log.watched[1] if log.watched else None

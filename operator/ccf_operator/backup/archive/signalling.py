@@ -1,0 +1,174 @@
+"""Exchanges signals: the archiver writes heartbeats, and followers read them and write acknowledgements.
+
+This runs in its own thread, so that neither a long transfer nor a failing signal delays the other.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.signals import PERIOD, SignalStore
+from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport
+from ccf_operator.contract.site_signals import Acknowledgement, Heartbeat, Standbys, StandbyState
+from ccf_operator.model.digests import digest
+from ccf_operator.stage.surveying import Say
+
+PERIOD_WITHOUT_SITE = timedelta(minutes=10)
+SILENCE = timedelta(minutes=2)
+_MAX_LAG_SECONDS = 30
+_RETRY = timedelta(minutes=1)
+"""The pause after a refused write, which is normal for a standby with read-only access."""
+
+
+@dataclass
+class ArchiverSignals:
+    """The signals of an archiver. `read_quorum_age` returns how long ago the primary heard from a quorum."""
+
+    order: ArchiveOrder
+    read_quorum_age: Callable[[], timedelta | None]
+    stepped_at: datetime | None = None
+    _heartbeat: Heartbeat | None = None
+    _standbys: Standbys | None = None
+
+    def step(self, store: SignalStore, log: ArchiveLog, report: ArchiveReport) -> None:
+        """Read the acknowledgements and write a heartbeat, if that is due. Raises StoreFailed."""
+        now = store.now()
+        head = log.head
+        period = PERIOD if self.order.site.name else PERIOD_WITHOUT_SITE
+        if head is None or head.ownership.owner != self.order.site or _is_within(period, self.stepped_at, now):
+            return
+        self.stepped_at = now
+        is_new = self._standbys is None and log.has_created_archive
+        self._standbys = store.read(Standbys) or Standbys(written_at=now)
+        if is_new:
+            self._standbys.are_required = True
+            store.write(self._standbys)
+        heartbeat = Heartbeat(
+            written_at=now,
+            owner=self.order.site.uid,
+            epoch=head.ownership.epoch,
+            record=head.number,
+            tx_id=head.tx_id,
+            location=_location_digest(self.order),
+            current_at=now,
+        )
+        previous = self._heartbeat or store.read(Heartbeat)
+        if previous is not None and previous.owner == heartbeat.owner:
+            heartbeat.served_at = previous.served_at
+            if report.error or report.lag_seconds:
+                heartbeat.current_at = previous.current_at
+        if (age := self.read_quorum_age()) is not None:
+            heartbeat.served_at = now - age  # `now` is from before the query, so no delay makes the proof look newer.
+        self._heartbeat = heartbeat
+        store.write(heartbeat)
+
+    def complete(self, report: ArchiveReport) -> ArchiveReport:
+        """Add the acknowledgements to a report."""
+        report.standbys = self._standbys
+        return report
+
+
+@dataclass
+class FollowerSignals:
+    """The signals of a follower. `test_claim` raises an error unless the pod may write as a claim does."""
+
+    order: ArchiveOrder
+    test_claim: Callable[[], None]
+    stepped_at: datetime | None = None
+    _heartbeat: Heartbeat | None = None
+    _read_at: datetime | None = None
+    _refused_at: datetime | None = None
+    _state: StandbyState | None = None
+    _is_tested: bool = False
+
+    def step(self, store: SignalStore, report: ArchiveReport) -> None:
+        """Read the heartbeat and acknowledge, if that is due. Raises StoreFailed or NoConditionalWrites."""
+        now = store.now()
+        state = self._state_of(report)
+        if state is self._state and _is_within(PERIOD, self.stepped_at, now):
+            return
+        self.stepped_at = now
+        self._state = state
+        self._heartbeat = store.read(Heartbeat)
+        self._read_at = now
+        if state is not None and not _is_within(_RETRY, self._refused_at, now):
+            try:
+                self._acknowledge(store, Acknowledgement(at=now, state=state))
+            except StoreFailed as error:
+                self._refused_at = now if error.is_refusal else None
+                raise
+
+    def _state_of(self, report: ArchiveReport) -> StandbyState | None:
+        """Return the state to acknowledge, or None if the pod does not follow another site."""
+        if report.ownership is None or self.order.site.name in (None, report.ownership.active_site):
+            return None
+        if report.error or report.tx_id is None or (report.lag_seconds or 0) > _MAX_LAG_SECONDS:
+            return StandbyState.BEHIND
+        return StandbyState.UNUSABLE_IMAGE if self.order.has_unusable_image else StandbyState.READY
+
+    def _acknowledge(self, store: SignalStore, own: Acknowledgement) -> None:
+        """Update this site's entry. If a concurrent write loses it, the next step writes it again."""
+        site = self.order.site.name or ""
+        standbys = store.read(Standbys) or Standbys(written_at=own.at)
+        if (stored := standbys.sites.get(site)) is not None:
+            if stored.state is own.state and _is_within(2 * PERIOD, stored.at, own.at):
+                return
+            if own.state is StandbyState.BEHIND and _is_within(4 * PERIOD, stored.at, own.at):
+                return  # One volume that has caught up is enough, and its follower renews the entry sooner.
+        if not self._is_tested:
+            self.test_claim()
+            self._is_tested = True
+        standbys.sites[site] = own
+        standbys.written_at = own.at
+        store.write(standbys)
+
+    def complete(self, report: ArchiveReport) -> ArchiveReport:
+        """Add to a report what the heartbeat shows about the current owner."""
+        read_at = self._read_at
+        heartbeat = self._heartbeat
+        if not (read_at and heartbeat and report.ownership) or heartbeat.owner != report.ownership.owner.uid:
+            return report
+        archived_at = report.archived_at or heartbeat.current_at
+        if archived_at - heartbeat.written_at > 3 * PERIOD:
+            return report  # The owner archives without heartbeats, as it does after a rollback to release 0.3.0.
+        report.served_at = heartbeat.served_at
+        report.is_copy = heartbeat.location != _location_digest(self.order)
+        heard_at = max(archived_at, heartbeat.current_at)
+        if report.ownership.owner.name is not None and read_at - heard_at > SILENCE:
+            report.silent_since = heard_at
+        return report
+
+
+def _is_within(period: timedelta, earlier: datetime | None, now: datetime) -> bool:
+    return earlier is not None and abs(now - earlier) < period  # A clock can be set back.
+
+
+def _location_digest(order: ArchiveOrder) -> str:
+    """Identify a location without its endpoint, because two sites can reach one bucket at different addresses."""
+    return digest([order.location.bucket, order.location.prefix])
+
+
+def start_signalling(step: Callable[[SignalStore], None], open_store: Callable[[], SignalStore], say: Say) -> None:
+    """Call `step` every second until the process exits. After an error, the storage gets its current settings."""
+
+    def run() -> None:
+        last_error = None
+        while True:
+            try:
+                store = open_store()
+                while True:
+                    step(store)
+                    time.sleep(1)
+            except (StoreFailed, OSError, ValueError) as error:
+                if str(error) != last_error:
+                    say("cannot signal to other sites", why=str(error))
+                last_error = str(error)
+                time.sleep(1)
+
+    threading.Thread(target=run, name="signals", daemon=True).start()

@@ -1,0 +1,58 @@
+"""Defines the objects next to an archive's log, in which the active site and its standbys show their state."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import ClassVar, Literal
+
+from pydantic import AwareDatetime, Field
+
+from ccf_operator.api.base import RecordedTxID, StatusModel
+
+
+class Signal(StatusModel):
+    """An object `name` in the directory of the log. Readers ignore unknown fields, and objects of other versions."""
+
+    name: ClassVar[str]
+    version: Literal[1] = 1
+    written_at: AwareDatetime
+
+
+class Heartbeat(Signal):
+    """The state of the archiver of the network with the UID `owner`. The archive ended with `record`, at `tx_id`."""
+
+    name = "-heartbeat"
+    owner: str
+    epoch: int
+    record: int
+    tx_id: RecordedTxID | None
+    location: str
+    """The digest of the bucket and the prefix."""
+    current_at: AwareDatetime
+    """When the archive last had everything that the archiver's node had committed."""
+    served_at: AwareDatetime | None = None
+    """When the service's primary last heard from a quorum."""
+
+
+class StandbyState(StrEnum):
+    """Whether a standby can take over."""
+
+    READY = "Ready"
+    BEHIND = "Behind"
+    UNUSABLE_IMAGE = "UnusableImage"
+
+
+class Acknowledgement(StatusModel):
+    """The state of a standby. Its presence shows that the standby can write."""
+
+    at: AwareDatetime
+    state: StandbyState
+
+
+class Standbys(Signal):
+    """The acknowledgements by site. They share one object, so that the archiver needs no listing."""
+
+    name = "-standbys"
+    sites: dict[str, Acknowledgement] = Field(default_factory=dict)
+    are_required: bool = False
+    """Whether a release with acknowledgements created the archive, so that no earlier standby is expected."""

@@ -1,0 +1,197 @@
+"""Heartbeats and acknowledgements in a bucket, and the expiry of a claim."""
+
+from datetime import timedelta
+
+import pytest
+
+from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive.claiming import claim
+from ccf_operator.backup.archive.serving import quorum_age
+from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
+from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails
+from ccf_operator.contract.archive import Result
+from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.backup_report import Failure
+from ccf_operator.contract.site_signals import Standbys
+from unit.backup.archive_logs import order_of, ship
+from unit.simulation.bucket_model import Bucket, Connection
+
+HEARTBEAT = "archive/-heartbeat"
+
+
+class Immutable(Connection):
+    def put(self, path, content, exclusive=False):
+        if path in self.bucket.objects and not exclusive:
+            raise StoreFailed(Failure.REQUEST_REJECTED, "409 BlobImmutableDueToPolicy", 409)
+        super().put(path, content, exclusive)
+
+
+class East:
+    """An active site that has just written a record and a heartbeat. Its clock is `skew` seconds ahead."""
+
+    def __init__(self, connect=Connection, skew=0, name="east"):
+        self.bucket = Bucket()
+        self.name = name
+        self.has_quorum = True
+        self.log = connect(self.bucket).open_log()
+        self.log.signals.now = lambda: self.bucket.now + timedelta(seconds=skew)
+        ship(self.log, name=name)
+        self.restart()
+        self.beat(after=0)
+
+    def restart(self):
+        self.signals = ArchiverSignals(order_of(self.name), lambda: timedelta(0) if self.has_quorum else None)
+
+    def wait(self, seconds):
+        self.bucket.now += timedelta(seconds=seconds)
+
+    def beat(self, after=10, **report):
+        self.wait(after)
+        self.signals.step(self.log.signals, self.log, rules.describe(self.log.head).model_copy(update=report))
+
+    def follow(self, lag=0, test_claim=lambda: None, **order):
+        """Return the report of a new follower."""
+        log = Connection(self.bucket).open_log()
+        report = rules.describe(log.refresh()).model_copy(update={"lag_seconds": lag})
+        signals = FollowerSignals(order_of("west", **order), test_claim)
+        signals.step(log.signals, report)
+        return signals.complete(report)
+
+    def decide_failover(self):
+        """Return a function that does one round of the claim pod."""
+        order = order_of("west", service=None, fenced_epoch=0, fenced_at=self.bucket.now)
+        log = Connection(self.bucket).open_log()
+        return lambda: claim(order, log)
+
+
+@pytest.mark.parametrize(("seconds", "has_quorum", "cause"), [(3601, False, "an hour old"), (40, True, "not fenced")])
+def test_expired_decision_writes_nothing(seconds, has_quorum, cause):
+    east = East()
+    try_claim = east.decide_failover()
+    east.has_quorum = has_quorum
+    east.beat(after=seconds)
+    objects = dict(east.bucket.objects)
+    report = try_claim()
+    assert (report.result, report.ownership.active_site) == (Result.EXPIRED, "east")
+    assert cause in report.problem
+    assert east.bucket.objects == objects
+
+
+def test_written_claim_does_not_expire():
+    east = East()
+    try_claim = east.decide_failover()
+    east.wait(20)
+    assert try_claim().result is Result.DONE
+    east.wait(7200)
+    assert try_claim().result is Result.DONE
+
+
+@pytest.mark.parametrize("skew", [-5, 0, 25, 600])
+@pytest.mark.parametrize(("has_quorum", "expected"), [(True, Result.EXPIRED), (False, Result.DONE)])
+def test_watch_expires_a_decision_only_for_a_new_confirmation(skew, has_quorum, expected):
+    east = East(skew=skew)
+    try_claim = east.decide_failover()
+    assert try_claim().result is Result.WORKING
+    east.has_quorum = has_quorum
+    ship(east.log)
+    east.beat(after=20)
+    assert try_claim().result is expected
+
+
+def test_late_upload_of_a_heartbeat_expires_nothing():
+    east = East()
+    earlier = east.bucket.objects[HEARTBEAT]
+    east.beat()
+    east.bucket.delayed.append((HEARTBEAT, east.bucket.objects[HEARTBEAT], False))
+    east.bucket.objects[HEARTBEAT] = earlier
+    east.wait(1)
+    try_claim = east.decide_failover()
+    assert try_claim().result is Result.WORKING
+    east.bucket.deliver()
+    east.wait(20)
+    assert try_claim().result is Result.DONE
+
+
+@pytest.mark.parametrize(("old", "new"), [(b"{", b"\xff"), (b'"version":1', b'"version":2'), (b"of-east", b"of-north")])
+def test_unreadable_or_foreign_heartbeat_is_ignored(old, new):
+    east = East()
+    east.bucket.objects[HEARTBEAT] = east.bucket.objects[HEARTBEAT].replace(old, new)
+    assert east.follow().served_at is None
+    assert east.decide_failover()().result is Result.DONE
+
+
+def test_restarted_archiver_that_cannot_archive_renews_neither_time():
+    east = East()
+    stopped_at = east.bucket.now
+    east.has_quorum = False
+    east.restart()
+    east.beat(after=121, lag_seconds=5)
+    report = east.follow()
+    assert (report.served_at, report.silent_since) == (stopped_at, stopped_at)
+
+
+def test_site_that_archives_without_heartbeats_is_not_silent():
+    east = East()
+    east.wait(60)
+    ship(east.log)
+    east.wait(3600)
+    report = east.follow()
+    assert (report.served_at, report.silent_since) == (None, None)
+
+
+def test_heartbeat_that_immutable_storage_keeps_is_not_silence():
+    east = East(Immutable)
+    with pytest.raises(StoreFailed):
+        east.beat()
+    east.wait(3600)
+    assert east.follow().silent_since is None
+
+
+@pytest.mark.parametrize(
+    ("location", "is_copy"), [(Location("bank", endpoint="http://b"), False), (Location("b"), True)]
+)
+def test_follower_recognizes_a_copy_of_the_archive(location, is_copy):
+    assert East().follow(location=location).is_copy is is_copy
+
+
+def test_archiver_without_a_site_rarely_writes_and_is_not_silent():
+    east = East(name=None)
+    objects = dict(east.bucket.objects)
+    east.beat(after=500)
+    assert east.bucket.objects == objects
+    assert east.follow().silent_since is None
+
+
+@pytest.mark.parametrize(("seconds", "state"), [(30, "Ready"), (40, "Behind")])
+def test_slow_follower_acknowledges_only_if_no_other_has_caught_up(seconds, state):
+    east = East()
+    east.follow()
+    east.wait(seconds)
+    east.follow(lag=100)
+    assert east.log.signals.read(Standbys).sites["west"].state == state
+
+
+def test_standby_that_may_not_write_a_claim_does_not_acknowledge():
+    east = East()
+    denied = Connection(east.bucket)
+    denied.is_read_only = True
+    with pytest.raises(StoreFailed):
+        east.follow(test_claim=denied.open_log().require_conditional_writes)
+    assert east.log.signals.read(Standbys).sites == {}
+
+
+@pytest.mark.parametrize(
+    ("role", "configs", "acks", "seconds"),
+    [
+        ("Leader", ["a"], {}, 0),
+        ("Leader", ["abc"], {"b": Ack(5, 1000), "c": Ack(5, 9000)}, 1),
+        ("Leader", ["abc", "ac"], {"b": Ack(5, 1000), "c": Ack(5, 3000)}, 3),
+        ("Leader", ["abc"], {"b": Ack(0, 0), "c": Ack(0, 0)}, None),
+        ("Follower", ["abc"], {"b": Ack(5, 0), "c": Ack(5, 0)}, None),
+    ],
+)
+def test_quorum_is_as_old_as_the_last_response_that_a_primary_needs(role, configs, acks, seconds):
+    active = tuple(ConsensusConfig(1, 1, frozenset(nodes)) for nodes in configs)
+    age = quorum_age(ConsensusDetails(active, acks, "Active", role, "a", 2))
+    assert age == (None if seconds is None else timedelta(seconds=seconds))

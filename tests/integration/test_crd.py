@@ -551,6 +551,12 @@ async def test_printer_columns_show_the_network_status(
     assert wide[0].split()[-3:] == ["VERDICT", "REASON", "MESSAGE"]
     assert wide[1].rstrip().endswith("One node ended.")
 
+    stored = await gateway.get_network(namespace, "bank")
+    status = {"readyNodes": "0/3", "phase": "Creating", "standby": {"ready": "3/3", "phase": "Standby"}}
+    await gateway.replace_status(namespace, "bank", stored["metadata"]["resourceVersion"], status)
+    row = control_plane.kubectl("get", "--namespace", namespace, "ccf", "--no-headers").stdout
+    assert row.split()[1:3] == ["3/3", "Standby"]
+
 
 @pytest.mark.quick
 async def test_kubectl_delete_all_does_not_delete_networks(

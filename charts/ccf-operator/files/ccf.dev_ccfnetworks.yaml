@@ -25,16 +25,16 @@ spec:
     additionalPrinterColumns:
     - name: Ready
       type: string
-      jsonPath: .status.readyNodes
-      description: Number of serving nodes / number of desired nodes.
+      jsonPath: .status['standby.ready','readyNodes']
+      description: Serving nodes (or usable standby volumes) / desired nodes.
     - name: Service
       type: string
       jsonPath: .status.service.status
       description: Service status that CCF reports.
     - name: Phase
       type: string
-      jsonPath: .status.phase
-      description: Lifecycle phase of the network.
+      jsonPath: .status['standby.phase','phase']
+      description: Lifecycle phase of the network, or Standby or Promoting.
     - name: Recoveries
       type: integer
       jsonPath: .status.recoveries
@@ -3393,6 +3393,19 @@ spec:
               readyNodes:
                 description: Number of serving nodes and number of desired nodes, such as 2/3.
                 type: string
+              standby:
+                description: Internal.
+                type: object
+                properties:
+                  ready:
+                    description: Internal.
+                    type: string
+                  phase:
+                    description: Internal.
+                    type: string
+                required:
+                - phase
+                - ready
               selector:
                 description: Label selector for the network's pods. The scale subresource uses this field.
                 type: string
@@ -4518,9 +4531,13 @@ spec:
                     previousVersion:
                       description: Internal.
                       type: string
+                    probedWith:
+                      description: Internal.
+                      type: string
                     problem:
-                      description: 'Why the version is unknown. NotStarted: the probe pod does not start. NotRead: the operator
-                        could not read the pod''s output. SaysNothing: the image does not report a version.'
+                      description: 'Why the version is unknown, or why a standby''s last probe failed. NotStarted: the probe
+                        pod does not start. NotRead: the operator could not read the pod''s output. SaysNothing: the image
+                        does not report a version.'
                       type: string
                       enum:
                       - NotStarted
@@ -5969,13 +5986,16 @@ spec:
                 - role
               backupSearches:
                 description: 'Searches for the backups of an earlier network, in the source of `spec.restore.ifEmpty: Create`
-                  and, until a new service is open, in the destinations of its schedules.'
+                  and, until a new service is open, in the destinations of its schedules and its archive.'
                 type: array
                 items:
                   type: object
                   properties:
                     schedule:
-                      description: CCFBackupSchedule whose destination is searched. Absent for `spec.restore.source`.
+                      description: CCFBackupSchedule whose destination is searched.
+                      type: string
+                    archive:
+                      description: CCFArchive whose destination is searched. Both are absent for `spec.restore.source`.
                       type: string
                     pod:
                       description: Name of the pod that searches. It changes with the location.

@@ -72,7 +72,7 @@ def _column(name: str, path: str, description: str, kind: str = "string", priori
 PRINTER_COLUMNS: tuple[Schema, ...] = (
     # Of several fields, the API server prints the first that exists.
     _column(
-        "Ready", ".status['standby.ready','readyNodes']", "Serving nodes, or a standby's usable volumes / desired."
+        "Ready", ".status['standby.ready','readyNodes']", "Serving nodes (or usable standby volumes) / desired nodes."
     ),
     _column("Service", ".status.service.status", "Service status that CCF reports."),
     _column("Phase", ".status['standby.phase','phase']", "Lifecycle phase of the network, or Standby or Promoting."),

@@ -361,7 +361,7 @@ class NetworkStatus(StatusModel):
     backup_searches: list[BackupSearch] | None = Field(
         default=None,
         description="Searches for the backups of an earlier network, in the source of `spec.restore.ifEmpty: Create` "
-        "and, until a new service is open, in the destinations of its schedules.",
+        "and, until a new service is open, in the destinations of its schedules and its archive.",
     )
     initial_restore: Internal[str | None] = Field(
         default=None, description="Digest of `spec.restore` when the network started. Empty or absent if it had none."

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from obstore.store import LocalStore
 
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.archive import live_ledger, rules, shipping
 from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL, REOPEN_INTERVAL, Archiver
 from ccf_operator.backup.archive.claiming import claim
@@ -362,3 +363,15 @@ def test_retention_needs_access_to_the_archive_only_if_one_exists(rig, has_archi
         store.client.put(f"files/{digest}", b"x")
     os.utime(bucket / "files" / old, (0, 0))
     assert bool(delete_unneeded_files(store)) == (old in store.files()) == has_archive
+
+
+def test_follower_reports_its_disk_space_and_the_upgrade_of_an_idle_network(rig: Rig) -> None:
+    rig.step()
+    rig.followed()
+    upgraded = LedgerVersions(oldest="6.0.28", newest="7.0.22", running="7.0.22")
+    rig.start(versions=upgraded)
+    rig.step()
+    report = rig.follower.step()
+    assert report.versions == upgraded
+    assert 0 < report.free_bytes < report.size_bytes
+    assert rig.step() == []

@@ -5,10 +5,11 @@ from itertools import count
 
 import pytest
 
+from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.api.spec import Restore
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.observation import ContainerView, Terminated
+from ccf_operator.domain.observation import ArchiveView, ContainerView, Terminated
 from ccf_operator.model import labels
 from unit.domain.given import pod
 from unit.simulation.history import History
@@ -28,10 +29,11 @@ class Searching(History):
     def __init__(self, result, **spec):
         super().__init__(**spec)
         self.result, self.searchers, self.schedules, self.restores = result, {}, {}, False
+        self.archive = None
 
     def observe(self, *arguments):
         seen = super().observe(*arguments)
-        return replace(seen, pods={**seen.pods, **self.searchers}, schedules=self.schedules)
+        return replace(seen, pods={**seen.pods, **self.searchers}, schedules=self.schedules, archive=self.archive)
 
     def carry_out(self, effect, status):
         match effect:
@@ -152,3 +154,18 @@ def test_restore_of_an_adopted_network_is_late_only_if_the_operator_recorded_tha
     if is_released:
         history.status.initial_restore = None
     assert (LATE in history.set_restore({"source": KEPT}).status.message) != is_released
+
+
+@pytest.mark.parametrize("restore", [None, CREATE])
+@pytest.mark.parametrize("result", [EMPTY, FOUND])
+def test_archive_is_searched_until_the_new_service_opens(restore, result):
+    history = Searching(EMPTY, nodes=1, restore=restore).run()
+    destination = {"s3": {"bucket": "ledgers", "credentialsSecretRef": {"name": "keys"}}}
+    history.archive = ArchiveView("bank", CCFArchiveSpec(network="bank", destination=destination))
+    history.result = result
+    status = history.run().status
+    assert [search.archive for search in status.backup_searches] == ["bank"]
+    assert ("CCFArchive bank has the ledger of another service" in status.message) == (result == FOUND)
+    assert ("do not open" in status.next_step) == (result == FOUND)
+    history.open()
+    assert history.run().status.backup_searches is None

@@ -21,6 +21,7 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
 
     While the result is Working, call this again with the same log.
     """
+    log.allows_gap = order.service is None  # The followers of a standby may have the lost record.
     try:
         if (held := hold_claim(order, log)) is not None:
             return held

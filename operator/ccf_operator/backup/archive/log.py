@@ -299,7 +299,8 @@ class ArchiveLog:
         numbers = range(max(head.start, after.number + 1 if after is not None else 1), head.number + 1)
         fetched = map_ahead(lambda number: self.readable(number, _PREFETCH_BYTES), numbers, window)
         for number in numbers:
-            record = self.read(number, after, next(fetched) if window > 1 and len(numbers) > 2 else None)
+            early = next(fetched) if window > 1 and len(numbers) > 2 else None
+            record = self.read(number, after, early if early and after and early.previous == after.digest else None)
             after = record.head
             if isinstance(record.change, Segment):
                 yield record.change, record

@@ -10,6 +10,7 @@ from dataclasses import replace
 import obstore
 import pytest
 
+from ccf_operator.backup.archive import listing_hint
 from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
 from ccf_operator.backup.object_store import Corrupted
@@ -89,6 +90,13 @@ def test_an_upload_to_the_archive_loses_to_an_earlier_claim(store):
     with pytest.raises(Moved):
         ship(east)
     assert east.refresh().ownership.owner.name == "west"
+
+
+def test_hint_for_listings_can_be_replaced_and_can_be_wrong(store):
+    ship(ArchiveLog(store), 3)
+    for number in (2, 900):
+        listing_hint.write(store.client, number)
+        assert (listing_hint.read(store.client), ArchiveLog(store).refresh().number) == (number, 3)
 
 
 def test_a_large_file_is_uploaded_in_parts(store, tmp_path):

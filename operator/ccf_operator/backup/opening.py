@@ -57,9 +57,10 @@ def _following_changes(mounted: Path, connect: Callable[[], StoreClient]) -> Sto
     return client
 
 
-def _file_versions(directory: Path) -> dict[str, int] | None:
+def _file_versions(directory: Path) -> dict[str, tuple[int, int]] | None:
     with suppress(OSError):  # The kubelet may be replacing the files.
-        return {path.name: path.stat().st_ctime_ns for path in directory.iterdir() if path.is_file()}
+        files = {path.name: path.stat() for path in directory.iterdir() if path.is_file()}
+        return {name: (file.st_ino, file.st_mtime_ns) for name, file in files.items()}
     return None
 
 

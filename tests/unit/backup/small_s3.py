@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import socket
+import struct
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -37,6 +39,8 @@ class SmallS3:
     written_at: dict[str, datetime] = field(default_factory=dict)
     requests: list[Request] = field(default_factory=list)
     refuse: Callable[[Request], Refusal] = lambda _request: None
+    resets: int = 0
+    """The number of requests that the server answers with a TCP reset."""
     _parts: dict[str, dict[int, bytes]] = field(default_factory=dict)
 
     def location(self, **settings) -> Location:
@@ -90,6 +94,11 @@ def serving_small_s3() -> Iterator[SmallS3]:
             url, headers = urlsplit(self.path), {name.lower(): value for name, value in self.headers.items()}
             key = unquote(url.path).removeprefix("/backups").lstrip("/")
             body = self.rfile.read(int(headers.get("content-length", 0)))
+            if s3.resets:
+                s3.resets -= 1
+                self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                self.connection.close()
+                return
             query = dict(parse_qsl(url.query, keep_blank_values=True))
             status, answer = s3.answer(Request(self.command, headers["host"], key, query, headers, body))
             self.send_response(status)

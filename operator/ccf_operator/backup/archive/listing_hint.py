@@ -13,7 +13,7 @@ from ccf_operator.backup.store_client import StoreClient
 from ccf_operator.backup.store_errors import StoreFailed, translate_errors
 from ccf_operator.contract.backup_report import Failure
 
-PATH = f"{ARCHIVE}/.compacted"
+PATH = f"{ARCHIVE}/-compacted"
 """It sorts before the records, so their listings do not pass over its earlier versions."""
 _CONTENT = re.compile(rb'\{"version":1,"before":([1-9][0-9]{0,11})\}')
 

@@ -9,16 +9,20 @@ import sys
 import time
 from collections.abc import AsyncIterator
 from contextlib import closing
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
 from ccf_operator.backup.archive.following import Follower
 from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.serving import read_quorum_age
+from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.opening import open_store
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.contract.archive import ArchiveOrder, Site
 from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.site_signals import Heartbeat
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
@@ -59,7 +63,12 @@ async def archive(sandbox: Sandbox, node: RunningNode, generation: int, follower
                 has_snapshot = (sandbox.root / "standby/gen-0/snapshots" / snapshot.name).exists()
                 return has_snapshot and report.service == order.service and report.tx_id > before
 
+            async def has_confirmed() -> bool:
+                heartbeat = SignalStore(open_store(ORDER.location, sandbox.root / "bucket").client).read(Heartbeat)
+                return heartbeat is not None and heartbeat.served_at is not None
+
             await until(has_followed)
+            await until(has_confirmed)
         finally:
             process.terminate()
     assert process.returncode == 128 + signal.SIGTERM
@@ -90,3 +99,23 @@ async def test_commit_is_not_read_from_another_node_at_the_same_address(sandbox:
     connection = NodeFiles(node.node.address("operator"), AMPLE, None, "0" * 64)
     with closing(connection), pytest.raises(FileUnavailable, match="not node 00000000"):
         await asyncio.to_thread(connection.commit)
+
+
+async def test_only_responses_to_a_primary_confirm_a_quorum(sandbox: Sandbox) -> None:
+    async def age_at(running: RunningNode) -> timedelta | None:
+        return await asyncio.to_thread(read_quorum_age, running.node.address("operator"), running.node.node_id)
+
+    async def is_confirmed_at_both() -> bool:
+        return None not in (await age_at(primary), await age_at(backup))
+
+    async def has_aged() -> bool:
+        age = await age_at(primary)
+        return age is None or age > timedelta(seconds=1)
+
+    primary = await sandbox.start()
+    await sandbox.serving(primary)
+    backup = await sandbox.join("n1", primary)
+    await sandbox.serving(backup)
+    await until(is_confirmed_at_both)
+    backup.node.kill()
+    await until(has_aged)

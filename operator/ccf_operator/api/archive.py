@@ -52,6 +52,7 @@ class ArchiveReason(StrEnum):
     WAITING = "Waiting"
     STARTING = "Starting"
     LAGGING = "Lagging"
+    NO_HEARTBEAT = "NoHeartbeat"
     NO_NETWORK = "NoNetwork"
     DUPLICATE = "Duplicate"
     DUPLICATE_SITE = "DuplicateSite"

@@ -140,4 +140,4 @@ def _summary(status: CCFArchiveStatus) -> object:
 def _without_progress(report: ArchiveReport) -> object:
     free_percent = (report.free_bytes or 0) * 100 // report.size_bytes if report.size_bytes else None
     volume = report.service, report.tx_id is None, report.versions, free_percent
-    return report.result, report.failure, report.ownership, volume
+    return report.result, report.failure, report.ownership, report.silent_since, report.is_copy, volume

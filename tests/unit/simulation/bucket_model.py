@@ -65,7 +65,6 @@ class Connection(StoreClient):
         super().__init__(cast(Any, None), [cast(Any, self)])
         self.bucket, self.is_down = bucket, False
         self.is_read_only = False
-        self.is_read_only = False
         self.next_uploads: list[Upload] = []
         self.requests = Counter[str]()
 
@@ -80,8 +79,6 @@ class Connection(StoreClient):
             raise StoreFailed(Failure.STORE_UNREACHABLE, f"The storage request for {path} failed.")
         if self.is_read_only and method in ("PUT", "DELETE"):
             raise StoreFailed(Failure.ACCESS_DENIED, f"The storage denied the request for {path}.", 403)
-        if self.is_read_only and method in ("PUT", "DELETE"):
-            raise StoreFailed(Failure.ACCESS_DENIED, f"The storage request for {path} failed: 403 AccessDenied.", 403)
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[list[Listed]]:
         bucket = self.bucket

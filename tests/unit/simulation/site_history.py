@@ -130,6 +130,15 @@ class Site(History):
         token = self.status.archive.token if self.status.archive is not None else None
         self._add_decision(Action.FAILOVER, token, fenced_site=fenced_site)
 
+    def switch_over_unchecked(self, to_site: str | None) -> None:
+        """Switch over in an archive without acknowledgements, as release 0.3.0 leaves it."""
+        self.bucket.objects.pop("archive/-standbys", None)
+        for site in self.bucket.sites:
+            for pod in site.archive_pods.values():
+                if pod.task is Task.FOLLOW:
+                    pod.signals = None
+        self.switch_over(to_site)
+
     def switch_over(self, to_site: str | None) -> None:
         for pod in self._unpaused_pods():  # The administrator waits until the archiver has read the acknowledgements.
             if pod.task is Task.ARCHIVE:

@@ -133,8 +133,9 @@ def test_image_with_a_stated_version_only_has_to_start(version, container, is_re
     seen = west.observe()
     [probe] = west.cluster.probes.views().values()
     pods = {**seen.pods, probe.name: replace(probe, ccf=container)}
-    status = decide(replace(seen, pods=pods, probes={probe.uid: ProbeOutput("")})).status
-    assert status.reason == ("ImageRefused" if is_refused else "Following")
+    west.restore_status(decide(replace(seen, pods=pods, probes={probe.uid: ProbeOutput("")})).status)
+    run(west)  # A new verdict replaces the followers.
+    assert west.status.reason == ("ImageRefused" if is_refused else "Following")
 
 
 def test_standby_refuses_its_image_after_the_idle_active_site_has_upgraded():

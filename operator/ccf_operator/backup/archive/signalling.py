@@ -97,7 +97,8 @@ class FollowerSignals:
         self._state = state
         self._heartbeat = store.read(Heartbeat)
         self._read_at = now
-        if state is not None and not _is_within(_RETRY, self._refused_at, now):
+        is_copy = self._heartbeat is not None and self._heartbeat.location != _location_digest(self.order)
+        if state is not None and not is_copy and not _is_within(_RETRY, self._refused_at, now):
             try:
                 self._acknowledge(store, Acknowledgement(at=now, state=state))
             except StoreFailed as error:

@@ -14,7 +14,13 @@ from ccf_operator.api.status import Condition, NetworkStatus, transition_time
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.domain.archive.archiver import has_service_to_archive
 from ccf_operator.domain.archive.pods import final_report
-from ccf_operator.domain.archive.standby import describe_handover, latest_ownership, name_conflict
+from ccf_operator.domain.archive.standby import (
+    describe_handover,
+    describe_silence,
+    latest_ownership,
+    name_conflict,
+    reported_silence,
+)
 from ccf_operator.domain.helper_pods.outcome import describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.observation import PodView
@@ -79,7 +85,10 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
     status.behind_since = since if status.lag_seconds or problem is not None else None
     if problem is not None:
         return _with_conditions(facts, status, *problem)
-    if facts.now - since > facts.spec.interval + TOLERATED_LAG:
+    if facts.role is SiteRole.STANDBY and (silence := reported_silence(reports)) is not None:
+        reason = ArchiveReason.NO_HEARTBEAT
+        message = describe_silence(status.active_site, silence)
+    elif facts.now - since > facts.spec.interval + TOLERATED_LAG:
         reason, message = ArchiveReason.LAGGING, "This site is behind. See status.lagSeconds."
     elif kind is Kind.FOLLOWER:
         reason, message = ArchiveReason.FOLLOWING, "This site is following the archive."

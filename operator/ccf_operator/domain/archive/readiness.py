@@ -1,16 +1,13 @@
-"""Decides whether a standby's image and volumes would let it take over."""
+"""Decides whether a standby's image would let it take over."""
 
 from __future__ import annotations
 
 from ccf_operator.api.image_status import ImageProblem
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.domain.archive.standby import followers, working_reports
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import record_of
 from ccf_operator.domain.nodes.image_probe import has_current_result, is_awaited
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal
-from ccf_operator.domain.nodes.volume_use import VolumeUse
 
 
 def image_problem(context: ReadOnlyContext) -> str | None:
@@ -19,7 +16,7 @@ def image_problem(context: ReadOnlyContext) -> str | None:
     The text depends on no pod, so it stays the same while followers restart and while a probe is repeated.
     """
     image = context.spec.image
-    if not _is_probed(context):
+    if not is_probed(context):
         return f"Image {image} has not been probed yet."
     if probe_failure(context) is not None:
         return f"Image {image} cannot be pulled or started."
@@ -31,10 +28,11 @@ def image_problem(context: ReadOnlyContext) -> str | None:
 def awaits_probe(context: ReadOnlyContext) -> bool:
     """Return whether a standby waits for a probe. One that was Ready before an upgrade of the operator does not."""
     was_ready = context.status.reason == Reason.FOLLOWING and context.status.observed_generation == context.generation
-    return is_awaited(context) or not (_is_probed(context) or was_ready)
+    return is_awaited(context) or not (is_probed(context) or was_ready)
 
 
-def _is_probed(context: ReadOnlyContext) -> bool:
+def is_probed(context: ReadOnlyContext) -> bool:
+    """Return whether a probe has a result for the current image."""
     known = record_of(context.status.images, context.spec.image)
     return known is not None and has_current_result(context.spec, known)
 
@@ -47,20 +45,3 @@ def probe_failure(context: ReadOnlyContext) -> str | None:
     must_report = known.version is not None and context.spec.ccf_version is None
     is_broken = known.problem is ImageProblem.SAYS_NOTHING and must_report
     return known.detail if is_broken or known.problem is ImageProblem.NOT_STARTED else None
-
-
-def archived_versions(context: ReadOnlyContext) -> LedgerVersions | None:
-    """Return a standby's `status.service.versions`, which the follower that is furthest ahead reports."""
-    furthest = max(
-        working_reports(context), key=lambda report: (report.recovery_count or 0, report.tx_id), default=None
-    )
-    return (furthest.versions if furthest is not None else None) or context.status.service.versions
-
-
-def followed_volumes(context: ReadOnlyContext) -> dict[str, VolumeUse | None]:
-    """Return the disk usage of a standby's volumes, or None for each one whose follower does not report it."""
-    reports = {volume: follower.latest for volume, follower in followers(context).items()}
-    return {
-        volume: VolumeUse(volume, report.free_bytes or 0, report.size_bytes) if report and report.size_bytes else None
-        for volume, report in reports.items()
-    }

@@ -7,14 +7,18 @@ until the promotion adopts them. The PVCs alone therefore show that a network wi
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import datetime, timedelta
+from functools import partial
 
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.site_status import Promotion
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result, Task
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, site_name
+from ccf_operator.domain.archive.readiness import awaits_probe, image_problem, is_probed
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.volume_use import VolumeUse
 from ccf_operator.domain.observation import only_reads
 from ccf_operator.model import names
 from ccf_operator.model.labels import VOLUME_ANNOTATION
@@ -49,10 +53,23 @@ def standby_volumes(context: ReadOnlyContext) -> list[str]:
 def followers(context: ReadOnlyContext) -> dict[str, ArchivePod]:
     """Return the followers by volume. A deleted PVC has none, so that Kubernetes removes it and it can be replaced."""
     return {
-        volume: archive_pod(context, Task.FOLLOW, volume=volume, attempt=context.status.counters.next_attempt)
+        volume: _follower(context, volume)
         for volume in standby_volumes(context)
         if (claim := context.claim(volume)) is not None and not claim.deleting
     }
+
+
+def _follower(context: ReadOnlyContext, volume: str) -> ArchivePod:
+    """Describe a follower. A new verdict on the image replaces it, unless that could disturb a takeover."""
+    describe = partial(archive_pod, context, Task.FOLLOW, volume=volume, attempt=context.status.counters.next_attempt)
+    is_unusable = image_problem(context) is not None
+    current = describe(has_unusable_image=is_unusable)
+    is_deciding = any(decision.state is None for decision in context.observation.decisions)
+    is_just_upgraded = not is_probed(context) and not awaits_probe(context)
+    if current.pod is not None or not (is_deciding or context.status.promotion or is_just_upgraded):
+        return current
+    earlier = describe(has_unusable_image=not is_unusable)
+    return earlier if earlier.pod is not None else current
 
 
 def promotion_claim(context: ReadOnlyContext) -> ArchivePod | None:
@@ -130,6 +147,24 @@ def working_reports(context: ReadOnlyContext) -> list[ArchiveReport]:
     return [report for report in reports if report is not None and report.tx_id is not None]
 
 
+def silent_since(context: ReadOnlyContext) -> datetime | None:
+    """Return when the active site last showed that it archives here, if that is more than two minutes ago."""
+    return reported_silence(working_reports(context))
+
+
+def reported_silence(reports: Iterable[ArchiveReport]) -> datetime | None:
+    """Like `silent_since`, for these followers. One is enough, because a new one may not have read the heartbeat."""
+    return max((report.silent_since for report in reports if report.silent_since), default=None)
+
+
+def describe_silence(site: str | None, since: datetime) -> str:
+    """Describe an active site whose heartbeat has stopped."""
+    return (
+        f"Site {site} has not archived here since {since:%Y-%m-%dT%H:%M:%SZ}. It may be down or recovering, or it may "
+        "still serve clients while its archive is failing, stopped or moved."
+    )
+
+
 def is_archive_damaged(context: ReadOnlyContext) -> bool:
     """Return whether damage stops every follower that reports, so that a promotion could not finish."""
     return {one.latest.result for one in followers(context).values() if one.latest} == {Result.DAMAGED}
@@ -140,8 +175,25 @@ def standby_reason(context: ReadOnlyContext) -> Reason:
     ownership = latest_ownership(one.latest for one in followers(context).values() if not failure_of(context, one))
     if ownership is not None and ownership.handed_to is not None:
         return Reason.AWAITING_TAKEOVER
-    if working_reports(context):
-        return Reason.FOLLOWING
+    if reports := working_reports(context):
+        return Reason.NOT_FOLLOWING if reported_silence(reports) else Reason.FOLLOWING
     lacks_site = context.observation.archive is not None and site_name(context) is None
     is_failing = lacks_site or any(standby_failure(context, one) for one in followers(context).values())
     return Reason.NOT_FOLLOWING if is_failing else Reason.AWAITING_ARCHIVE
+
+
+def archived_versions(context: ReadOnlyContext) -> LedgerVersions | None:
+    """Return a standby's `status.service.versions`, which the follower that is furthest ahead reports."""
+    furthest = max(
+        working_reports(context), key=lambda report: (report.recovery_count or 0, report.tx_id), default=None
+    )
+    return (furthest.versions if furthest is not None else None) or context.status.service.versions
+
+
+def followed_volumes(context: ReadOnlyContext) -> dict[str, VolumeUse | None]:
+    """Return the disk usage of a standby's volumes, or None for each one whose follower does not report it."""
+    reports = {volume: follower.latest for volume, follower in followers(context).items()}
+    return {
+        volume: VolumeUse(volume, report.free_bytes or 0, report.size_bytes) if report and report.size_bytes else None
+        for volume, report in reports.items()
+    }

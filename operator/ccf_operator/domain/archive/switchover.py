@@ -13,6 +13,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.contract.archive import Result, Task
+from ccf_operator.domain.archive.acknowledgements import standby_obstacle
 from ccf_operator.domain.archive.claim import claim_hold
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, site_name
 from ccf_operator.domain.context import ReadOnlyContext
@@ -32,7 +33,7 @@ NEEDS_SITE = "A switchover requires a CCFArchive that sets spec.site."
 
 
 def switchover_obstacle(context: ReadOnlyContext, to_site: str) -> str | None:
-    """Return why the service or its archive is not ready for a switchover, or None."""
+    """Return why the service, its archive or the standby is not ready for a switchover, or None."""
     observation, status = context.observation, context.status
     if observation.archive is None or site_name(context) is None:
         return NEEDS_SITE
@@ -44,8 +45,9 @@ def switchover_obstacle(context: ReadOnlyContext, to_site: str) -> str | None:
         report = observation.archive_reports.get(pod.name)
         if report is None or report.result is not Result.WORKING or report.problem or not pod.scanner.running:
             continue
-        if report.service == status.service.public_key and (report.lag_seconds or 0) <= MAX_LAG_SECONDS:
-            return None
+        is_current = report.service == status.service.public_key and (report.lag_seconds or 0) <= MAX_LAG_SECONDS
+        if is_current and report.standbys is not None:
+            return standby_obstacle(context, report.standbys, to_site)
     return f"The archive is not up to date. See the status of CCFArchive {observation.archive.name}."
 
 

@@ -11,6 +11,7 @@ from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import Action, RefusedDecision
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.archive.acknowledgements import standby_warning
 from ccf_operator.domain.archive.switchover import switchover_obstacle
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
@@ -61,7 +62,8 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         to_site=to_site,
     )
     if to_site is not None:
-        return StartRecovery(begun), f"The operator stops all nodes, and then hands the service over to site {to_site}."
+        plan = f"The operator stops all nodes, and then hands the service over to site {to_site}."
+        return StartRecovery(begun), join_sentences(plan, standby_warning(context, to_site))
     if lost:
         return StartRecovery(begun), f"Recovery attempt {number} begins."
     approval_notice = "The attempt will require approval, because too few volumes can be proven to hold all writes."

@@ -15,7 +15,7 @@ from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.domain.archive.readiness import followed_volumes
+from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.placement.outlook import is_required, placement_outlook

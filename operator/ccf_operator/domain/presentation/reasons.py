@@ -135,7 +135,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.NOT_FOLLOWING,
         (Phase.CREATING,),
         Health.PERSON,
-        "No volume can follow the archive, for example because it is unreachable or damaged.",
+        "No volume can follow the archive, for example because it is unreachable, damaged or no longer written.",
         "Resolve the problem that the message reports.",
         runbook=Runbook.ARCHIVE_AND_FAILOVER,
     ),

@@ -9,9 +9,11 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import StandbyColumns
 from ccf_operator.domain.archive.standby import (
     describe_handover,
+    describe_silence,
     followers,
     host_problem,
     promotion_claim,
+    silent_since,
     standby_failure,
     working_reports,
 )
@@ -31,6 +33,12 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
         step = Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")
         message = Message("This site cannot take over, because its claim failed.").with_details(site.promotion.problem)
         return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
+    if reason is Reason.NOT_FOLLOWING and (since := silent_since(context)) is not None:
+        step = Step(
+            f"Check the CCFNetwork and the CCFArchive at site {site.active_site}. If its archive has moved, set the "
+            "same destination here. A missing heartbeat does not prove that the site is fenced."
+        )
+        return Message(describe_silence(site.active_site, since)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
     if reason is Reason.PROMOTING:
         work = f"waiting for the volumes to reach {site.tx_id}" if site.tx_id else "claiming the archive"
         text = f"This site is taking over. The operator is {work}."

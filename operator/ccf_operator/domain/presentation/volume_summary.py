@@ -7,7 +7,7 @@ from enum import StrEnum
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.archive.readiness import followed_volumes
+from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.domain.archive.readiness import archived_versions
+from ccf_operator.domain.archive.standby import archived_versions
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
 from ccf_operator.domain.cluster.expansion import grown_volumes

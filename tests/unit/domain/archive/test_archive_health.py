@@ -100,3 +100,10 @@ def test_standby_reports_its_slowest_volume_and_the_active_site():
         reports={"a": report("2.30", ownership=ownership), "b": report("2.9", lag_seconds=4)},
     )
     assert (state(found), str(found.tx_id), found.active_site) == (("Ready", "Following", 4), "2.9", "west")
+
+
+def test_standby_is_stalled_without_a_heartbeat():
+    standby = {"network": status(archive=SiteStatus(role="Standby")), "pods": [task_pod(task="follow")]}
+    after = status_after(seconds=200, reports={"p": report(silent_since=at(0))}, **standby)
+    assert state(after) == ("Stalled", "NoHeartbeat", 0)
+    assert f"since {at(0):%Y-%m-%dT%H:%M:%SZ}" in after.conditions[-1].message

@@ -66,6 +66,7 @@ not seen yet is in progress, and so is a decision for a network that does not ex
 | | It is `Starting` or `AwaitingTakeover`, or its network is missing (`NoNetwork`). | InProgress | Progressing |
 | | The previous state has lasted 10 minutes, or object storage fails as for a backup. | Failed | Degraded |
 | | Its pod reports `Failed`, `Damaged` or `NoConditionalWrites`. | Failed | Degraded |
+| | The active site has not archived for two minutes (`NoHeartbeat`). | Failed | Degraded |
 | | A standby has the name of the active site (`DuplicateSite`). | Failed | Degraded |
 | | It is unused: `Duplicate`, `Superseded` or `VolumesNotShared` (ReadWriteOncePod). | Failed | Degraded |
 | CCFRecoveryDecision | The operator applied it. | Current | Healthy |

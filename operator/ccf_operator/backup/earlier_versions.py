@@ -26,17 +26,17 @@ class EarlierVersions:
 
     def __init__(self, store: BackupStore, say: Callable[..., None]) -> None:
         self._store, self._say = store, say
-        self._is_denied = False
+        self.is_denied = False
 
     def with_advice(self, missing: str) -> str:
         """Extend a message about a missing object, if the storage has denied the listing of versions."""
         grant = "If the bucket is versioned, grant s3:ListBucketVersions and s3:GetObjectVersion to find deleted data."
-        return f"{missing} {grant}" if self._is_denied else missing
+        return f"{missing} {grant}" if self.is_denied else missing
 
     def exist_in(self, directory: str) -> bool:
         """Return whether a directory has hidden versions. A denied listing proves nothing, so it is a failure."""
-        found = self._list(f"{directory}/")
-        if self._is_denied:
+        found = self.starting_with(f"{directory}/")
+        if self.is_denied:
             raise StoreFailed(Failure.ACCESS_DENIED, "Grant s3:ListBucketVersions to rule out deleted backups.")
         return bool(found)
 
@@ -45,7 +45,7 @@ class EarlierVersions:
         try:
             self._store.read_file(digest, target)
         except (Corrupted, FileNotFoundError) as error:
-            for version in self._list(f"{FILES}/{digest}"):
+            for version in self.starting_with(f"{FILES}/{digest}"):
                 with suppress(Corrupted, FileNotFoundError):
                     self._store.read_file(digest, target, version.id)
                     self._say("using an earlier version", key=version.path, version=version.id)
@@ -58,7 +58,9 @@ class EarlierVersions:
             return self._store.manifest(name)
         except (BadManifest, FileNotFoundError):
             path = f"{MANIFESTS}/{name}.json"
-            if (found := self._first_valid(name, (one for one in self._list(path) if one.path == path))) is None:
+            if (
+                found := self._first_valid(name, (one for one in self.starting_with(path) if one.path == path))
+            ) is None:
                 raise
             return found
 
@@ -69,10 +71,10 @@ class EarlierVersions:
         Versions that cannot be read, and so may be such backups, are the result's skipped objects.
         """
         by_name: dict[str, list[Version]] = {}
-        for version in self._list(f"{MANIFESTS}/"):
+        for version in self.starting_with(f"{MANIFESTS}/"):
             if (name := _name(version)) is not None and catalog.find(name) is None:
                 by_name.setdefault(name, []).append(version)
-        expired = {*self._store.expired_at(), *map(_name, self._list(f"{EXPIRED}/"))} if by_name else set()
+        expired = {*self._store.expired_at(), *map(_name, self.starting_with(f"{EXPIRED}/"))} if by_name else set()
         found, skipped, outages = Catalog(), [], Outages()
         for name in sorted(by_name.keys() - expired):
             try:
@@ -93,14 +95,15 @@ class EarlierVersions:
                 return found
         return None
 
-    def _list(self, start: str) -> list[Version]:
+    def starting_with(self, start: str) -> list[Version]:
+        """Return the hidden versions whose paths begin with `start`, or none if the storage refuses to list them."""
         try:
             return self._store.earlier_versions(start)
         except StoreFailed as error:
             if error.failure in (Failure.STORE_UNREACHABLE, Failure.STORE_FAILING):
                 raise
             self._say("cannot list earlier versions", why=str(error))
-            self._is_denied = error.failure is Failure.ACCESS_DENIED
+            self.is_denied = error.failure is Failure.ACCESS_DENIED
             return []
 
 

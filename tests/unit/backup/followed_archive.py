@@ -9,7 +9,8 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.archive import ArchiveOrder, Site
 from ccf_operator.contract.backup_order import Location
-from unit.backup.copies import copy, order, store_in
+from unit.backup.copies import chunk, copy, order, store_in
+from unit.ccf.written_service import WrittenService
 
 EAST = ArchiveOrder(location=Location("bank"), network="bank", namespace="default", site=Site(uid="e", name="east"))
 WEST = EAST.model_copy(update={"site": Site(uid="w", name="west"), "volume": "standby"})
@@ -23,6 +24,25 @@ def entries_of(volume):
         while at < (int.from_bytes(content[:8], "little") or len(content)):
             found.append(content[at : (at := at + 8 + int.from_bytes(content[at + 2 : at + 8], "little"))])
     return found
+
+
+def write(service):
+    service.write_transactions(2)
+    service.sign()
+
+
+def recover_from_first_chunk(archive, service):
+    for name in ("ledger_5-10.committed", "ledger_11"):
+        (archive.source / "gen-0/ledger" / name).unlink()
+    later = WrittenService(archive.source / "gen-0/ledger")
+    later.store.secrets = service.store.secrets
+    later.recover()
+    later.service_status("Open")
+    chunk(later, 3)
+    later.close()
+    for path in (archive.source / "gen-0/ledger").glob("*.recovery"):
+        path.rename(path.with_suffix(""))
+    archive.index()
 
 
 class FollowedArchive:

@@ -14,18 +14,19 @@ from ccf_operator.backup.__main__ import main
 from ccf_operator.backup.archive.following import RECHECK_SECONDS
 from ccf_operator.backup.archive.records import Claim, Handover
 from ccf_operator.backup.archive.restoring import restore_archive
+from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.listing import list_location
 from ccf_operator.backup.manifest import StoredFile
 from ccf_operator.backup.restoring import NotRestored, restore
 from ccf_operator.backup.searching import search
 from ccf_operator.contract.archive import Result, parse_report
 from ccf_operator.contract.backup_order import Location, dump_order
+from ccf_operator.contract.site_signals import Heartbeat
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.checkpoint_file import read_verified, write_verified
 from ccf_operator.stage.staging import stage
 from unit.backup.copies import chunk, copy, order, wanted, written_on
-from unit.backup.followed_archive import EAST, WEST, FollowedArchive, entries_of
-from unit.ccf.written_service import WrittenService
+from unit.backup.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
 from unit.stage.volumes import fingerprints, flip_bit, names, plan, silent, surveyed_files, with_snapshots
 
 
@@ -46,27 +47,8 @@ def service(archive):
         yield written
 
 
-def write(service):
-    service.write_transactions(2)
-    service.sign()
-
-
 def is_identical(archive):
     return fingerprints(archive.standby / "gen-0/ledger") == fingerprints(archive.source / "gen-0/ledger")
-
-
-def recover_from_first_chunk(archive, service):
-    for name in ("ledger_5-10.committed", "ledger_11"):
-        (archive.source / "gen-0/ledger" / name).unlink()
-    later = WrittenService(archive.source / "gen-0/ledger")
-    later.store.secrets = service.store.secrets
-    later.recover()
-    later.service_status("Open")
-    chunk(later, 3)
-    later.close()
-    for path in (archive.source / "gen-0/ledger").glob("*.recovery"):
-        path.rename(path.with_suffix(""))
-    archive.index()
 
 
 def restored(archive, tx_id=None):
@@ -345,6 +327,19 @@ def test_restore_warns_if_the_archive_or_a_backup_reaches_further(archive, servi
     copy(archive.source, archive.store, order("late"))
     assert restore(archive.standby, wanted("late"), archive.store, silent).annotation.backup.warning is None
     assert "Backup late reaches further" in restored(archive).warning
+
+
+@pytest.mark.parametrize("is_deleted", [True, False])
+def test_restore_warns_if_the_heartbeat_shows_a_later_end(archive, service, is_deleted):
+    write(service)
+    newest = archive.segment()
+    head = archive.log.head
+    times = dict.fromkeys(("written_at", "current_at"), head.archived_at)
+    heartbeat = Heartbeat(owner="e", epoch=0, record=head.number, tx_id=head.tx_id, location="", **times)
+    SignalStore(archive.store.client).write(heartbeat)
+    if is_deleted:
+        newest.unlink()
+    assert ("reached TxID 2.16" in (restored(archive).warning or "")) == is_deleted
 
 
 def test_location_with_only_an_archive_is_not_empty(archive, service):

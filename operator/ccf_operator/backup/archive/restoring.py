@@ -8,10 +8,13 @@ from pathlib import Path
 
 from ccf_operator.api.restore_status import ARCHIVE_NAME
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.preserved_log import PreservedLog
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
 from ccf_operator.backup.archive.replica import Replica
+from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_reading import read_catalog
+from ccf_operator.backup.earlier_versions import EarlierVersions
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.restoring import UNFINISHED, NotRestored, discard_restored, publish_generation, report_restored
 from ccf_operator.ccf.ledger.entries import Entry, read_entries
@@ -23,6 +26,7 @@ from ccf_operator.ccf.ledger.unfinished import clean_copy
 from ccf_operator.contract.backup_order import RestoreOrder
 from ccf_operator.contract.layout import LEDGER
 from ccf_operator.contract.scan_report import ScanReport
+from ccf_operator.contract.site_signals import Heartbeat
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.durable_files import write_pieces
 from ccf_operator.stage.generations import read_manifest
@@ -34,16 +38,36 @@ from ccf_operator.stage.volume_check import check_layout
 def restore_archive(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> ScanReport:
     """Like `restore`, for an archive. It also raises ArchiveDamaged. An interrupted download is continued."""
     check_layout(volume)
-    done, log = read_manifest(volume, 0), ArchiveLog(store)
+    done = read_manifest(volume, 0)
     if (done.get("restoredFrom"), done.get("restoreDigest")) != (ARCHIVE_NAME, order.digest):
-        if (head := log.refresh()) is None or head.tx_id is None:
-            raise NotRestored("The location has no archive. To restore a backup, remove spec.restore.archive.")
+        log = PreservedLog(store, EarlierVersions(store, say))
+        loss = _find_end(order, log, store)
+        if log.head is None or log.head.tx_id is None:
+            empty = "The location has no archive. To restore a backup, remove spec.restore.archive."
+            raise NotRestored(f"{empty} {loss}" if loss else log.versions.with_advice(empty))
         discard_restored(volume, say)
-        publish_generation(volume, _download(volume, order, log, store, say))
+        publish_generation(volume, _download(volume, order, log, store, say, loss))
     return report_restored(volume, read_manifest(volume, 0), say)
 
 
-def _download(volume: Path, order: RestoreOrder, log: ArchiveLog, store: BackupStore, say: Say) -> dict[str, object]:
+def _find_end(order: RestoreOrder, log: PreservedLog, store: BackupStore) -> str | None:
+    """Move the log to the furthest end that can be read. Return a warning if its newest records were deleted."""
+    heartbeat = SignalStore(store.client).read(Heartbeat)  # Read it first, because a live archive grows.
+    head = log.refresh()
+    if head is not None and head.tx_id is not None and order.tx_id and TxID.parse(order.tx_id) <= head.tx_id:
+        return None
+    warning = log.include_deleted_end()
+    end = log.head.tx_id if log.head is not None else None
+    if heartbeat is not None and heartbeat.tx_id is not None and (end is None or end < heartbeat.tx_id):
+        return log.versions.with_advice(
+            f"The archive reached TxID {heartbeat.tx_id}, but its newest records were deleted."
+        )
+    return warning
+
+
+def _download(
+    volume: Path, order: RestoreOrder, log: PreservedLog, store: BackupStore, say: Say, loss: str | None
+) -> dict[str, object]:
     """Fill the unfinished generation, and return the fields of its manifest."""
     replica, ledger = Replica(volume, volume / UNFINISHED, log, store, say), volume / UNFINISHED / LEDGER
     wanted = TxID.parse(order.tx_id) if order.tx_id is not None else None
@@ -56,7 +80,8 @@ def _download(volume: Path, order: RestoreOrder, log: ArchiveLog, store: BackupS
         except ArchiveDamaged as damage:
             if (intact := replica.survey.last_signed) is None:
                 raise
-            raise NotRestored(f"{damage} To stop earlier, set spec.restore.archive.txID to {intact}.") from damage
+            problem = log.versions.with_advice(str(damage))
+            raise NotRestored(f"{problem} To stop earlier, set spec.restore.archive.txID to {intact}.") from damage
     assert head is not None
     warning = _later_backup(store, head) if wanted is None else _stop_at(wanted, head, log, replica, ledger)
     survey = survey_and_checkpoint(volume, read_lineage([ledger]), say, Reading())
@@ -71,7 +96,7 @@ def _download(volume: Path, order: RestoreOrder, log: ArchiveLog, store: BackupS
         "restoredFrom": ARCHIVE_NAME,
         "backup": ARCHIVE_NAME,
         "backupCreatedAt": head.archived_at.isoformat() if head.archived_at and wanted is None else None,
-        "backupWarning": " ".join(filter(None, (warning, replica.warning))) or None,
+        "backupWarning": " ".join(filter(None, (loss, warning, replica.warning))) or None,
         "restoreDigest": order.digest,
         "ccfVersions": versions.model_dump(by_alias=True) if versions is not None else None,
     }

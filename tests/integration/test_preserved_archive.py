@@ -1,0 +1,88 @@
+"""Restores an archive from a MinIO bucket whose Object Lock has preserved deleted and overwritten records."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from uuid import uuid4
+
+import pytest
+
+from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.restoring import restore_archive
+from ccf_operator.backup.opening import open_store
+from ccf_operator.contract.backup_order import Location
+from integration.bucket import KEYS
+from integration.minio import create_locked_bucket, serving_minio
+from unit.backup.copies import wanted, written_on
+from unit.backup.followed_archive import FollowedArchive, entries_of, write
+from unit.stage.volumes import silent
+
+RECORDS = range(1, 12)
+
+
+@pytest.fixture(scope="module")
+def endpoint(tmp_path_factory):
+    with serving_minio(tmp_path_factory.mktemp("server")) as endpoint:
+        create_locked_bucket(endpoint, "locked")
+        yield endpoint
+
+
+@pytest.fixture
+def archive(tmp_path, endpoint):
+    (keys := tmp_path / "keys").mkdir()
+    for name, value in KEYS.items():
+        (keys / name).write_text(value)
+    archive = FollowedArchive(tmp_path)
+    location = Location(uuid4().hex, "locked", endpoint, object_lock_mode="COMPLIANCE", object_lock_days=30)
+    archive.store = open_store(location, keys)
+    return archive
+
+
+@pytest.fixture(autouse=True)
+def service(archive):
+    with written_on(archive.source) as service:
+        fill(archive, service, segments=len(RECORDS) - 1)
+        yield service
+
+
+def fill(archive, service, segments):
+    archive.log = ArchiveLog(archive.store)
+    archive.index()
+    for _ in range(segments):
+        write(service)
+        archive.segment()
+
+
+def delete(archive, numbers):
+    for number in numbers:
+        archive.store.client.delete(record_path(number))
+
+
+def assert_restores_everything(archive, *, warns):
+    report = restore_archive(archive.standby, replace(wanted(), archive=True), archive.store, silent)
+    assert entries_of(archive.standby) == entries_of(archive.source)
+    assert ("deleted" in (report.annotation.backup.warning or "")) == warns
+
+
+@pytest.mark.parametrize("deleted", [(1, 5), (9, 10, 11), RECORDS], ids=["earlier", "newest", "all"])
+def test_restore_uses_deleted_records(archive, deleted):
+    delete(archive, deleted)
+    assert_restores_everything(archive, warns=RECORDS[-1] in deleted)
+
+
+def test_restore_uses_overwritten_records(archive):
+    for number in RECORDS:
+        archive.store.client.put(record_path(number), b"overwritten")
+    assert_restores_everything(archive, warns=False)
+
+
+@pytest.mark.parametrize(
+    ("segments", "deleted", "warns"),
+    [(0, (), True), (2, (), False), (2, (1, 2, 3), True)],
+    ids=["new log is behind", "new log is ahead", "new log is ahead and deleted"],
+)
+def test_restore_uses_the_longer_ledger_of_a_location_that_was_filled_twice(archive, service, segments, deleted, warns):
+    delete(archive, RECORDS)
+    fill(archive, service, segments)
+    delete(archive, deleted)
+    assert_restores_everything(archive, warns=warns)

@@ -102,6 +102,13 @@ def test_new_archiver_repairs_a_missing_record(rig, name):
     assert restored(rig) == rig.end
 
 
+def test_lost_newest_record_returns_with_the_digest_that_followers_know(rig):
+    content = stored(rig, "newest").read_bytes()
+    stored(rig, "newest").unlink()
+    rig.step(OWNER_CHECK_INTERVAL)
+    assert stored(rig, "newest").read_bytes() == content
+
+
 def test_lost_index_causes_no_upload_of_old_files(rig):
     for path in (rig.root / "bucket/files").iterdir():
         os.utime(path, (0, 0))

@@ -150,7 +150,9 @@ def test_status_and_plan_of_a_standby_show_its_archive(capsys, wording):
     assert json.loads(capsys.readouterr().out)["archive"]["status"]["lagSeconds"] == 41
     assert run(["status", "bank", "--context=west", "--offline"]) == Exit.DONE
     assert run(["recovery", "plan", "bank", "--context=west"]) == Exit.DONE
-    assert capsys.readouterr().out.partition("\n")[2] == wording
+    heading, _, body = capsys.readouterr().out.partition("\n")
+    assert heading.startswith("bank  Standby/Following")
+    assert body == wording
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,16 @@ import pickle
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from itertools import chain
 
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.backup.archive import rules
+from ccf_operator.backup.archive import damage, rules
+from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.expiry import WATCH
 from ccf_operator.backup.archive.log import ArchiveLog, Moved
 from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
+from ccf_operator.backup.archive.replica import end_of_service
 from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
 from ccf_operator.backup.store_errors import StoreFailed
@@ -63,15 +66,11 @@ def read_ledger(connection: Connection, log: ArchiveLog, head: Head) -> Log:
     return ledger
 
 
-def _check_nothing_is_lost(own: Log, head: Head | None, volume: str) -> None:
-    """Refuse an archive that lacks transactions of a follower's volume, unless a recovery has abandoned them."""
-    if not own:
-        return
-    if head is not None and service_of(own) in head.services:
-        is_continued = service_of(own) != head.service or len(own) <= head.seqno
-    else:
-        is_continued = head is not None and bool(head.abandoned) and own[0].service in head.services
-    if not is_continued:
+def _check_nothing_is_lost(own: Log, log: ArchiveLog, volume: str) -> None:
+    """Refuse an archive that lacks transactions of a follower's volume, even in its abandoned branches."""
+    head = log.head
+    branches = chain([head], (log.read(last).head for _, last in head.abandoned)) if head is not None else ()
+    if own and not any(end_of_service(log, end, service_of(own)) >= len(own) for end in branches):
         raise ArchiveDamaged(
             f"The archive does not contain TxID {last_tx_id(own)} of this volume. "
             f"Correct that, or delete PVC {volume} to discard its data."
@@ -93,6 +92,8 @@ class ArchivePod:
         self._versions: LedgerVersions | None = None
         self.free_bytes = 9 << 30
         self.ticked_at = self.created_at
+        self._checked_at: datetime | None = None
+        self.log.allows_gap = self.task is Task.FOLLOW
         self.signals: ArchiverSignals | FollowerSignals | None = None
         if self.task is Task.ARCHIVE:
             self.signals = ArchiverSignals(self.order, self.quorum_age)
@@ -179,13 +180,42 @@ class ArchivePod:
         return volume.machine if volume.machine in hosts else None
 
     def _archive(self) -> ArchiveReport:
-        rules.check_writer(self.log.refresh(), self.order)
+        is_due = self._checked_at is None or (self.ticked_at - self._checked_at).total_seconds() >= OWNER_CHECK_INTERVAL
+        self._refresh_writer(is_due)
+        rules.check_writer(self.log.head, self.order)
         node = self.cluster.ccf.processes.get(self.order.node or "")
         ledger = node.log[: node.commit] if node is not None and node.runs else []
         if service_of(ledger) == self.order.service and has_opened(ledger):
-            self._ship(ledger)
+            if is_due:
+                self._repair(ledger)
+                self._checked_at = self.ticked_at
+            try:
+                self._ship(ledger)
+            except ArchiveDamaged:
+                self._repair(ledger)
         self.log.compact()
         return rules.describe(self.log.head)
+
+    def _refresh_writer(self, rereads_newest: bool) -> None:
+        """Read the archive's state, and open the log again if its newest record is lost."""
+        with suppress(ArchiveDamaged):
+            head = self.log.refresh()
+            if head is None or not rereads_newest or self.log.readable(head.number) == self.log.newest:
+                return
+        log = self.connection.open_log()
+        log.resume(self.log.newest)
+        self.log = log
+
+    def _repair(self, ledger: Log) -> None:
+        """Write the archived ledger again if a record or a file is lost. The real audit can take an hour to notice."""
+        if (head := self.log.head) is None:
+            return
+        try:
+            read_ledger(self.connection, self.log, head)
+        except ArchiveDamaged:
+            damage.require_no_rival(self.log, head)
+            if head.service == self.order.service and len(ledger) >= head.seqno:
+                self.log.rewrite(self.order, store_chunks(self.connection, ledger, self.order.versions), iter(()))
 
     def _ship(self, ledger: Log) -> None:
         log, order, head = self.log, self.order, self.log.head
@@ -209,22 +239,40 @@ class ArchivePod:
         if last_tx_id(ledger) != order.tx_id:
             raise rules.Refused(f"The ledger does not end at {order.tx_id}.")
         self.log.refresh()
+        self._repair(ledger)
         self._ship(ledger)
         handover = Handover(service=order.service, tx_id=order.tx_id, root=ledger[-1].what, to_site=order.to_site)
         return rules.describe(self.log.settle(order, handover), Result.DONE)
 
+    def _refresh_follower(self) -> Head | None:
+        """Read the archive's state, even if its log has started again."""
+        if self._checked_at is None or self.ticked_at - self._checked_at >= timedelta(minutes=1):
+            self.log.forget_lost_head()
+            self._checked_at = self.ticked_at
+        try:
+            return self.log.refresh()
+        except ArchiveDamaged:
+            if not self.log.forget_lost_head():
+                raise
+            return self.log.refresh()
+
     def _follow(self) -> ArchiveReport:
-        order, volume, head = self.order, self.cluster.claims[self.order.volume or ""], self.log.refresh()
-        _check_nothing_is_lost(self._followed_ledger(), head, volume.name)
+        order = self.order
+        volume = self.cluster.claims[order.volume or ""]
+        head = self._refresh_follower()
+        _check_nothing_is_lost(self._followed_ledger(), self.log, volume.name)
         if head is None or head.service is None:
             return rules.describe(head)
         if head != self._applied:
-            ledger = read_ledger(self.connection, self.log, head)
+            ledger = self._followed_ledger()
+            if (service_of(ledger), last_tx_id(ledger)) != (head.service, head.tx_id):
+                ledger = read_ledger(self.connection, self.log, head)
             if not volume.claimed:  # The program refuses a volume that a node has used.
                 volume.generations[0] = Generation(0, ledger, synced=len(ledger))
             elif volume.generations[0].entries != ledger:
                 raise rules.Refused("The volume has another ledger.")
-            self._versions = self.log.manifest(head).versions
+            with suppress(ArchiveDamaged):  # A follower that has all transactions needs no index.
+                self._versions = self.log.manifest(head).versions
             self._applied = head
         is_owner = head.ownership.owner.uid == order.site.uid
         is_claimed = is_owner and head.ownership.is_recovering and head.attempt >= order.attempt

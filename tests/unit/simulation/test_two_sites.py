@@ -1,43 +1,42 @@
-"""Random histories of two sites. Members are never offered two successors, and no transaction is lost silently."""
+"""Random histories of two sites, and mutations that show that their invariants can fail."""
 
 from __future__ import annotations
 
-from itertools import chain
+import re
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from ccf_operator.backup.archive.records import Claim
 from ccf_operator.backup.archive.rules import advance
-from unit.simulation.events import Event, event_sequence
+from unit.simulation.events import event_sequence
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.search import SEARCH
-from unit.simulation.two_sites import SITE_EVENTS, following
+from unit.simulation.site_events import EAST, WEST
+from unit.simulation.site_search import Script, play, replay, script_of
 
-_MOVES = ("failover", "switchover", "crash nodes")
-_FAULTS = (*SITE_EVENTS, "repair", "kill", "partition", "late", "time")
-
-
-def _event(*kinds: str) -> st.SearchStrategy[Event]:
-    return st.builds(Event, st.sampled_from(kinds), st.integers(0, 31), st.integers(0, 7))
+_SEEDS = st.integers(0, 10**9)
 
 
-_ROUND = st.tuples(
-    _event(*_FAULTS), _event(*_MOVES), _event("run"), _event(*_FAULTS), _event("run", "run with members")
-)
+def _one_in(share: int) -> settings:
+    return settings(SEARCH, max_examples=max(SEARCH.max_examples // share, 1), phases=[Phase.generate])
 
 
-def _play(sequence: list[Event], nodes: int = 1) -> None:
-    sites = following(nodes)
-    sites.apply(sequence)
-    sites.finish()
+@_one_in(8)
+@given(seed=_SEEDS)
+def test_sites_end_with_one_active_site_and_its_standby(seed) -> None:
+    assert replay(script_of(seed))
 
 
-@settings(SEARCH, max_examples=max(SEARCH.max_examples // 6, 1))
-@given(rounds=st.lists(_ROUND, min_size=2, max_size=5), nodes=st.sampled_from([1, 1, 3]))
-def test_sites_end_with_one_active_site_and_its_standby(rounds, nodes) -> None:
-    _play(list(chain(*rounds)), nodes)
+@_one_in(30)
+@given(seed=_SEEDS)
+def test_site_that_was_not_fenced_gives_way(seed) -> None:
+    assert replay(script_of(seed, is_truthful=False))
+
+
+def _script(start: str, *steps: str | tuple[str, int, int]) -> Script:
+    return Script(start, event_sequence(*steps))
 
 
 def _fence_any_epoch(head, order, change, now):
@@ -47,30 +46,38 @@ def _fence_any_epoch(head, order, change, now):
 
 
 _RULES = "ccf_operator.backup.archive.rules"
-_RUN, _OTHER = ("run", 0, 7), 24
 _MUTATIONS = {
     "a returning site may claim": (
-        ["crash nodes", "stop operator", "failover", _RUN, "stop operator", ("repair", _OTHER, 0), _RUN],
+        _script("west has replaced east"),
         {f"{_RULES}.check_owner": lambda *_: None},
-        "two successors",
+        "fork|healthy service stopped",
     ),
     "a site that is cut off recovers without its claim": (
-        ["store outage", "failover", "crash nodes", _RUN],
+        _script("west has replaced east", "repair", "store outage", "advice"),
         {"ccf_operator.domain.steps.active_site.updated_claim": lambda _: None},
-        "two successors",
+        "fork",
     ),
     "a failover overrides a recovery that it has not seen": (
-        [("store outage", _OTHER, 0), "crash nodes", _RUN, "stop operator", "failover", ("repair", _OTHER, 0), _RUN],
+        _script(
+            "west follows",
+            *(("store outage", WEST, 0), "crash nodes", "run", "unfenced failover"),
+            *(("repair", WEST, 0), "stop operator", "run", "run"),
+        ),
         {f"{_RULES}.advance": _fence_any_epoch},
-        "two successors",
+        "fork",
+    ),
+    "a failover does not announce its loss": (
+        _script("west follows", "lose site", "failover", "run"),
+        {"ccf_operator.domain.steps.standby.possible_loss": lambda *_: ["The service moves."]},
+        "silent loss",
     ),
     "a failover counts as a switchover": (
-        ["lose site", "failover", _RUN],
+        _script("west follows", "lose site", "failover", "run"),
         {f"{_RULES}._check_claim": lambda *_: True},
-        "lost silently",
+        "unreported loss",
     ),
     "an index replaces segments that it does not cover": (
-        [*[("write", 1, 0)] * 5, ("run", 0, 1)] * 2,
+        _script("west follows", *[*["write"] * 5, ("run", EAST, 2)] * 2),
         {"ccf_operator.backup.archive.log.bisect_right": lambda numbers, *_, key: len(numbers)},
         "the archive's ledger ends at",
     ),
@@ -79,9 +86,10 @@ _MUTATIONS = {
 
 @pytest.mark.parametrize("name", _MUTATIONS)
 def test_history_fails_only_with_its_mutation(name, monkeypatch) -> None:
-    steps, patches, violation = _MUTATIONS[name]
-    _play(event_sequence(*steps))
+    script, patches, violation = _MUTATIONS[name]
+    assert replay(script)
     for target, replacement in patches.items():
         monkeypatch.setattr(target, replacement)
-    with pytest.raises(Violation, match=violation):
-        _play(event_sequence(*steps))
+    _, error = play(script)
+    assert isinstance(error, Violation)
+    assert re.search(violation, str(error))

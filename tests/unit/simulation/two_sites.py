@@ -1,23 +1,28 @@
-"""Two sites that share only a bucket: the events that can happen to them, and the invariants that span both."""
+"""Runs two sites that share only their object storage, and checks the invariants that span both."""
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
 from functools import cache
 
-from ccf_operator.api.attempt_status import Attempt, ClaimState
-from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
-from ccf_operator.contract.archive import Task
+from ccf_operator.backup.archive.records import ArchiveDamaged
 from unit.simulation.archive_pods import read_ledger
-from unit.simulation.bucket_model import Bucket, Connection, Upload
-from unit.simulation.ccf_model import Log, has_opened, previous_service, service_of
-from unit.simulation.events import EVENT_HANDLERS, Event
+from unit.simulation.bucket_model import Bucket, Connection
+from unit.simulation.ccf_model import Log
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.member_endpoint import requested_service
-from unit.simulation.running_service import primary
+from unit.simulation.site_administrator import Administrator
 from unit.simulation.site_history import Site
+from unit.simulation.site_invariants import SiteInvariants, is_ready, serving_node
+
+UNTIL_IDLE = 40
+"""More rounds than the sites need for all that they can do without help."""
+_IDLE_SECONDS = 16
+"""How far the clock advances when nothing changes. This is longer than the operator's first retries."""
 
 
 class TwoSites:
@@ -28,196 +33,174 @@ class TwoSites:
         east.spec = east.spec.model_copy(update={"standby": True})
         self.offline: set[Site] = set()
         """The sites whose operator is not running."""
-        self._offered: set[str] = set()
-        """The recovered services that members were asked to accept."""
-        self._warned: set[tuple[Site, str]] = set()
-        """The Failover decisions that were made while the status warned of the other site's recovery."""
-        self._may_fork: set[str | None] = set()
-        """The services for which an administrator knowingly risked a second successor."""
-        self._archived: dict[str | None, int] = {}
-        """The highest seqno of each service that any pod has reported as archived."""
+        self.counts = Counter[str]()
+        """How often each notable thing has really happened."""
+        self.trace: list[str] = []
+        self.invariants = SiteInvariants(self)
+        self.administrator = Administrator(self)
+        self._reconciled: dict[Site, object] = {}
+        """What each site looked like before its last complete reconcile."""
+
+    def copy(self) -> TwoSites:
+        """Return an independent copy. It shares the earlier statuses, which nothing changes."""
+        return copy.deepcopy(self, {id(status): status for site in self.sites for status in site.statuses[:-1]})
 
     def other(self, site: Site) -> Site:
         return self.sites[site is self.sites[0]]
 
-    def owner(self) -> Site:
-        head = Connection(self.bucket).open_log().refresh()
-        return self.sites[head is not None and head.ownership.owner.name == "west"]
+    def serving(self) -> list[Site]:
+        return [site for site in self.sites if serving_node(site) is not None]
+
+    @property
+    def locations(self) -> list[Bucket]:
+        return [self.bucket, *self.bucket.other_locations]
+
+    def location(self, site: Site) -> Bucket | None:
+        """Return the location that a site's CCFArchive points to."""
+        return site.connection_to(site.archive.spec.destination.prefix).bucket if site.archive is not None else None
+
+    def archived(self, site: Site) -> Log:
+        """Return the ledger that can be restored from a site's location."""
+        if (bucket := self.location(site)) is not None:
+            connection = Connection(bucket)
+            log = connection.open_log()
+            with suppress(ArchiveDamaged):
+                return read_ledger(connection, log, head) if (head := log.refresh()) is not None else []
+        return []
+
+    def note(self, site: Site, what: str, detail: object = "") -> None:
+        self.counts[what] += 1
+        self.trace.append(f"  {self.bucket.now:%d %H:%M:%S} {site.name}: {what} {detail}")
+
+    def pass_time(self, seconds: float) -> None:
+        for site in self.sites:
+            site.pass_time(seconds / 2)
+        self._reconciled.clear()
+
+    def write(self) -> None:
+        for site in self.serving():
+            site.write()
+        self.invariants.check()
 
     def run(self, rounds: int, *, with_members: bool = False) -> None:
-        """Let the operators and the pods work while clients write to every open service."""
-        for number in range(rounds):
+        """Let the operators and the pods work. Return early if they only wait for people."""
+        has_waited = False
+        for _ in range(rounds):
+            has_worked = [self._step(site, with_members) for site in self.sites]
+            if any(has_worked):
+                continue
+            waiting = [site for site in self.sites if site not in self.offline and not is_ready(site)]
+            if has_waited or not waiting:
+                self._check_ready_sites_serve()
+                return
+            has_waited = True
+            for site in waiting:
+                site.pass_time(_IDLE_SECONDS)
+                self._reconciled.pop(site, None)
+
+    def _step(self, site: Site, with_members: bool) -> bool:
+        """Reconcile a site unless it is idle, because that takes most of the time. Return whether anything happened."""
+        before = _outline(site)
+        is_due = site not in self.offline and before != self._reconciled.get(site)
+        if is_due:
+            self._reconciled[site] = before if site.crashes_after is None else None
+            self.reconcile(site)
+        else:
+            site.pass_time(1)
+            self.invariants.check()
+        if with_members:
+            self.serve_requests(site)
+        return is_due or _outline(site) != before
+
+    def reconcile(self, site: Site) -> None:
+        before = site.status
+        primary = serving_node(site)
+        site.reconcile()
+        _update_archive_status(site)
+        if (status := site.status).message != before.message:
+            self.note(site, f"reason {status.reason}", f"({site.role}) {status.message}")
+        self.invariants.check()
+        self.invariants.check_keeps_serving(site, primary)
+
+    def _check_ready_sites_serve(self) -> None:
+        def is_wrong() -> bool:
+            can_know = not (self.offline or any(site.paused_tasks for site in self.sites))
+            return can_know and all(map(is_ready, self.sites)) and not self.serving()
+
+        for seconds in (0, 60, 1200, 0, 0):
+            if not is_wrong():
+                return
+            self.pass_time(seconds)
             for site in self.sites:
-                if number % 4 == 0:
-                    site.write()
-                if site in self.offline:
-                    site.pass_time(1)
-                else:
-                    site.reconcile()
-                self.check()
-                if with_members:
-                    self.serve_requests(site)
+                self.reconcile(site)
+        raise Violation("both sites are Ready, and neither serves")
 
     def serve_requests(self, site: Site) -> None:
-        """The members do what a site's status asks of them."""
-        if requested_service(site.status) is not None:
+        """The members do what a site's status asks of them. Clients use a service as soon as it opens."""
+        if site.status.attempt is not None and requested_service(site.status) and serving_node(site) is None:
             site.accept()
             site.submit_shares()
+            site.write()
+            self.invariants.check()
         site.trust_and_remove()
 
     def fail_over(self, site: Site) -> None:
-        """Confirm that the active site is fenced, whether or not that is true."""
-        if (shown := site.status.archive) is not None and shown.token is not None:
-            site.fail_over(shown.active_site)
-            if shown.active_site_recovering:
-                self._warned.add((site, site.decisions[-1].name))
-
-    def apply(self, sequence: list[Event]) -> None:
-        """Apply each event to the archive's owner or, if `pick` is 24 or more, to the other site."""
-        for event in sequence:
-            site = self.owner() if event.pick < 24 else self.other(self.owner())
-            if event.kind in SITE_EVENTS:
-                SITE_EVENTS[event.kind](self, site, event.how)
-            else:
-                EVENT_HANDLERS[event.kind](site, event.pick, event.how)
-            self.check()
+        """Confirm that the active site is fenced, although it is not."""
+        self.administrator.fail_over(site, is_truthful=False)
 
     def finish(self) -> None:
-        """Repair all faults. One site must then serve, with its ledger archived, and the other must follow it."""
-        self.offline.clear()
-        self.bucket.deliver()
-        for site in self.sites:
-            site.heal()
-        for number in range(40):
-            self.run(4, with_members=True)
-            active = self.owner()
-            if active.is_healthy() and self.other(active).status.reason == Reason.FOLLOWING and self._is_archived():
-                active.check_nothing_is_lost()
+        """Repair all faults, and follow the advice. One site must then serve, and the other must have its ledger."""
+        self.trace.append("finish")
+        for turn in range(14):
+            self.administrator.repair_all()
+            self.run(UNTIL_IDLE, with_members=True)
+            if self._is_settled():
+                self.invariants.check_nothing_is_lost()
                 return
-            if number % 4 == 3:
-                for site in self.sites:
-                    self._follow_advice(site)
-        raise AssertionError([(site.status.reason, site.status.message) for site in self.sites])
+            self.administrator.restore_order(turn)
+            self.pass_time(1000 if turn % 4 == 3 else 40)
+        raise Violation(f"the sites stay {' and '.join(sorted(site.status.reason for site in self.sites))}")
 
-    def _follow_advice(self, site: Site) -> None:
-        site.pass_time(35)
-        site.confirm_terminations()
-        if site.status.reason == Reason.SWITCHOVER_BLOCKED:
-            site.decide(Action.ABORT)
-        elif site.status.reason != Reason.ARCHIVE_UNREACHABLE:
-            site.make_requested_decision()
-
-    def _is_archived(self) -> bool:
-        connection, leader = Connection(self.bucket), primary(self.owner())
-        head = (log := connection.open_log()).refresh()
-        return head is not None and read_ledger(connection, log, head) == leader.log[: leader.commit]
-
-    def check(self) -> None:
-        for site in self.sites:
-            for pod in site.archive_pods.values():
-                if (report := pod.report) is not None and report.tx_id is not None:
-                    self._archived[report.service] = max(self._archived.get(report.service, 0), report.tx_id.seqno)
-            attempt, promotion = site.status.attempt, site.status.promotion
-            if promotion is not None and (site, promotion.decision) in self._warned:
-                self._may_fork.add(attempt.base_service if attempt is not None else promotion.service)
-            if attempt is None:
-                continue
-            if attempt.claim is not None and attempt.claim.state is ClaimState.WAIVED:
-                self._may_fork.add(attempt.base_service)
-            if (key := requested_service(site.status)) is not None:
-                self._offered.add(key)
-                self._check_one_successor(site, attempt)
-                self._check_loss_is_announced(site, attempt)
-
-    def _check_one_successor(self, site: Site, attempt: Attempt) -> None:
-        approved = " ".join(attempt.approval.possible_loss) if attempt.approval is not None else ""
-        later = attempt.claim.later_service if attempt.claim is not None else None
-        if attempt.base_service in self._may_fork or (later is not None and later[:8] in approved):
-            return
-        for process in self.other(site).ccf.processes.values():
-            is_rival = (
-                previous_service(process.log) == attempt.base_service and service_of(process.log) in self._offered
-            )
-            if is_rival and (process.alive or has_opened(process.log)):
-                raise Violation(f"members are offered two successors of service {attempt.base_service[:8]}")
-
-    def _check_loss_is_announced(self, site: Site, attempt: Attempt) -> None:
-        """Check a recovery of the other site's service. Each site's own invariants cover its other recoveries."""
-        committed = _committed(self.other(site), attempt.base_service)
-        if not committed or attempt.winner is None or site.status.archive is None:
-            return
-        kept, announced = site.ccf.processes[attempt.winner.node].prefix, site.status.archive.tx_id
-        if len(kept) < len(committed) and not (attempt.approval and attempt.approval.possible_loss):
-            raise Violation(f"the transactions after seqno {len(kept)} are lost silently")
-        if kept[: len(committed)] != committed[: len(kept)] or (announced and announced.seqno != len(kept)):
-            raise Violation(f"the recovered ledger is not the announced one, which ends at {announced}")
-        if len(kept) < self._archived[attempt.base_service]:
-            raise Violation(f"archived transactions after seqno {len(kept)} are lost")
+    def _is_settled(self) -> bool:
+        if len(serving := self.serving()) != 1:
+            return False
+        [active] = serving
+        standby = self.other(active)
+        if not (active.is_healthy() and is_ready(standby) and standby.status.reason == Reason.FOLLOWING):
+            return False
+        ledger = serving_node(active).log
+        volumes = (volume for volume in standby.cluster.claims.values() if volume.generations and not volume.claimed)
+        is_followed = any(volume.generations[0].entries == ledger for volume in volumes)
+        return is_followed and self.location(active) is self.location(standby) and self.archived(active) == ledger
 
 
-def _committed(site: Site, service: str) -> Log:
-    logs = (process.log[: process.commit] for process in site.ccf.processes.values())
-    return max((one for one in logs if service_of(one) == service), key=len, default=[])
+def _outline(site: Site) -> object:
+    """Return what makes an operator reconcile when it changes."""
+    moving = {"lag_seconds", "archived_at", "served_at", "tx_id", "standbys"}
+    pods = [
+        (pod.uid, pod.ended, pod.report and pod.report.model_dump(exclude=moving)) for pod in site.archive_pods.values()
+    ]
+    hosts = [machine.works for machine in site.cluster.machines.values()]
+    archive = site.archive and [site.archive.spec.destination.prefix]
+    probes = [probe.ended_at for probe in site.cluster.probes.pods.values()]
+    return pods, hosts, archive, probes, site.cluster.outline(), site.generation, list(site.decisions), site.status
+
+
+def _update_archive_status(site: Site) -> None:
+    """The status of a CCFArchive keeps the last end that its archiver or its followers reported."""
+    for pod in site.archive_pods.values():
+        if site.archive is not None and pod.ended is None and pod.report is not None and pod.report.tx_id is not None:
+            site.archive = replace(site.archive, tx_id=pod.report.tx_id, service=pod.report.service)
 
 
 @cache
 def _following(nodes: int) -> TwoSites:
     sites = TwoSites(nodes)
+    sites.write()
     sites.finish()
     return sites
 
 
 def following(nodes: int) -> TwoSites:
     """Return an active site, east, and its standby, west."""
-    return copy.deepcopy(_following(nodes))
-
-
-def _crash_nodes(sites: TwoSites, site: Site, how: int) -> None:
-    for pod in site.processes():
-        site.kill(pod.name)
-
-
-def _lose_site(sites: TwoSites, site: Site, how: int) -> None:
-    site.write()
-    sites.offline.add(site)
-    for machine in site.cluster.machines:
-        site.cluster.power_off(machine, unsynced=how % 2 * 3)
-
-
-def _isolate_site(sites: TwoSites, site: Site, how: int) -> None:
-    site.connection.is_down = True
-
-
-def _repair_site(sites: TwoSites, site: Site, how: int) -> None:
-    sites.offline.discard(site)
-    site.heal()
-
-
-def _crash_archive_pods(sites: TwoSites, site: Site, how: int) -> None:
-    for pod in list(site.archive_pods.values())[how % 2 :]:
-        pod.kill()
-
-
-def _crash_operator(sites: TwoSites, site: Site, how: int) -> None:
-    site.crashes_after = how
-
-
-SITE_EVENTS: dict[str, Callable[[TwoSites, Site, int], None]] = {
-    "run": lambda sites, site, how: sites.run((0, 1, 1, 2, 3, 5, 9, 16)[how]),
-    "run with members": lambda sites, site, how: sites.run(4 * how, with_members=True),
-    "members": lambda sites, site, how: sites.serve_requests(site),
-    "failover": lambda sites, site, how: sites.fail_over(sites.other(site)),
-    "switchover": lambda sites, site, how: site.switch_over(sites.other(site).name),
-    "abort": lambda sites, site, how: site.decide(Action.ABORT),
-    "approve": lambda sites, site, how: site.decide(Action.APPROVE),
-    "crash nodes": _crash_nodes,
-    "crash archive pods": _crash_archive_pods,
-    "crash operator": _crash_operator,
-    "stop operator": lambda sites, site, how: sites.offline.add(site),
-    "lose site": _lose_site,
-    "store outage": _isolate_site,
-    "repair": _repair_site,
-    "bad upload": lambda sites, site, how: site.connection.next_uploads.append(list(Upload)[how % 3]),
-    "deliver": lambda sites, site, how: sites.bucket.deliver(),
-    "pause pods": lambda sites, site, how: site.paused_tasks.add(list(Task)[how % 4]),
-}
+    return _following(nodes).copy()

@@ -1,0 +1,158 @@
+"""Runs random histories of two sites. A seed determines a history, so that processes can share a range of seeds."""
+
+from __future__ import annotations
+
+import argparse
+import gc
+import re
+import time
+import traceback
+from collections import Counter
+from dataclasses import dataclass, replace
+from functools import cache
+from random import Random
+
+from unit.simulation.events import Event, event_sequence
+from unit.simulation.site_events import EAST, WEST, apply_events
+from unit.simulation.site_invariants import ApprovedFork
+from unit.simulation.two_sites import TwoSites, following
+
+_PREPARED = ("back up cluster", ("back up cluster", WEST, 0), "copy bucket", "draft failover", "write", "run")
+_REPLACED = (*_PREPARED, "lose site", "failover", "run with members")
+STARTS = {
+    "west follows": _PREPARED,
+    "both have moved": (*_PREPARED, ("move", EAST, 6), "write", "run"),
+    "west awaits members": (*_PREPARED, "lose site", "failover", "run"),
+    "west has replaced east": _REPLACED,
+    "west has moved alone": (*_REPLACED, ("move", WEST, 0), "run"),
+    "east is superseded": (*_REPLACED, "toggle standby", "repair", "run"),
+    "east follows": (*_REPLACED, "repair", "run"),
+}
+"""The events before a history. Each process runs them only once."""
+
+_NODE_FAULTS = ("crash nodes", "crash operator", "stop operator", "lose site", "kill", "partition", "late", "members")
+_STORE_FAULTS = ("store outage", "read only", "bad upload", "deliver", "pause pods", "crash archive pods", "pause")
+_THEMES = (
+    _NODE_FAULTS,
+    _STORE_FAULTS,
+    ("move", "move", "revert move", "any location", "empty bucket", "copy bucket", "foreign location"),
+    ("move", "revert move", "empty bucket", "pause", "store outage"),
+    ("recreate network", "restore cluster", "back up cluster", "delete volumes", "toggle standby"),
+    ("delete archive", "apply archive", "toggle standby", "recreate network", "change image"),
+    ("lose status", "restore status"),
+    ("merge late", "draft failover", "delete decisions", "apply decisions again", "aborted failover", "abort"),
+)
+"""A history draws its faults from a few of these, which makes it likely that related faults meet."""
+
+
+@dataclass(frozen=True)
+class Script:
+    start: str
+    events: list[Event]
+    nodes: int = 1
+
+
+def script_of(seed: int, *, is_truthful: bool = True) -> Script:
+    """Return a few rounds, in each of which faults surround a reason to move or to recover the service."""
+    random = Random(seed)
+    themes = (
+        random.sample(_THEMES, random.choice((2, 2, 3))) if is_truthful else (_NODE_FAULTS, _STORE_FAULTS, ("abort",))
+    )
+    failover = "failover" if is_truthful else "unfenced failover"
+    events = []
+    for _ in range(random.choice((1, 2, 2, 3))):
+        steps = (
+            random.choice(themes),
+            ("run", "run", "repair"),
+            ("write",),
+            (failover, failover, "switchover", "crash nodes", "repair"),
+            ("run",),
+            random.choice(themes),
+            ("repair", *random.choice(themes)),
+            ("run", "run with members", "advice"),
+        )
+        events += [Event(random.choice(kinds), random.randrange(16), random.randrange(8)) for kinds in steps]
+    start = random.choice(("west follows", "west follows", *STARTS)) if is_truthful else "west follows"
+    return Script(start, events, nodes=3 if random.random() < 0.08 else 1)
+
+
+@cache
+def _start(name: str, nodes: int) -> TwoSites:
+    sites = following(nodes)
+    apply_events(sites, event_sequence(*STARTS[name]))
+    sites.counts.clear()
+    sites.trace.clear()
+    return sites
+
+
+def play(script: Script) -> tuple[TwoSites, Exception | None]:
+    """Return the sites after a history, and its failure if it has one."""
+    sites = _start(script.start, script.nodes).copy()
+    try:
+        apply_events(sites, script.events)
+        sites.finish()
+    except ApprovedFork:
+        sites.counts["approved fork"] += 1
+    except Exception as error:
+        return sites, error
+    return sites, None
+
+
+def _kind(error: Exception | None) -> str:
+    return re.sub(r"\S*\d\S*", "_", repr(error).partition(":")[0])
+
+
+def shrink(script: Script) -> Script:
+    """Remove the events that a history does not need in order to fail in the same way."""
+    kind = _kind(play(script)[1])
+    for size in (8, 3, 1):
+        for first in reversed(range(0, len(script.events), size)):
+            shorter = replace(script, events=script.events[:first] + script.events[first + size :])
+            if _kind(play(shorter)[1]) == kind:
+                script = shorter
+    return script
+
+
+def replay(script: Script) -> bool:
+    """Print a history with all changes of the statuses. Return whether it passes."""
+    sites, error = play(script)
+    print(*sites.trace, script, sep="\n")
+    if error is not None:
+        print(*(f"{site.name} advises: {site.status.next_step}" for site in sites.sites), sep="\n")
+        print(*traceback.format_exception(error, limit=-3), sep="")
+    return error is None
+
+
+def search(seeds: range, *, is_truthful: bool) -> bool:
+    """Print each seed that fails, and in how many histories each thing happened. Return whether all pass."""
+    counts = Counter[str]()
+    failures = 0
+    for seed in seeds:
+        sites, error = play(script_of(seed, is_truthful=is_truthful))
+        counts.update(sites.counts.keys())
+        if error is not None:
+            failures += 1
+            print(f"seed {seed}: {error!r}", flush=True)
+    for what, count in sorted(counts.items()):
+        print(f"{count:6} {what}")
+    print(f"{failures} of {len(seeds)} histories failed, in {time.process_time():.0f} seconds of CPU time.")
+    return not failures
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("first", type=int, help="the first seed, or the only seed, whose history is then printed")
+    parser.add_argument("end", type=int, nargs="?", help="the seed after the last one")
+    parser.add_argument("--unfenced", action="store_true", help="fail over without fencing the other site")
+    parser.add_argument("--shrink", action="store_true", help="shorten the history of a single seed that fails")
+    arguments = parser.parse_args()
+    gc.freeze()
+    gc.set_threshold(20_000)
+    if arguments.end is not None:
+        return int(not search(range(arguments.first, arguments.end), is_truthful=not arguments.unfenced))
+    script = script_of(arguments.first, is_truthful=not arguments.unfenced)
+    return int(not replay(shrink(script) if arguments.shrink else script))
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

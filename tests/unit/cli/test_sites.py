@@ -90,7 +90,7 @@ def test_failover_states_the_loss_and_prints_the_claimed_end(sites, capsys):
 
 def test_failover_fails_if_the_other_site_has_claimed_the_archive(sites, capsys):
     sites["west"].paused_tasks.add(Task.FOLLOW)
-    sites["east"].switch_over("north")
+    sites["east"].switch_over_unchecked("north")
     advance(sites["east"], 40)
     assert run([*FAILOVER, "east", "--context=west", "--yes"]) == Exit.REFUSED
     assert "did not complete" in capsys.readouterr().err

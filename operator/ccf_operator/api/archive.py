@@ -54,6 +54,7 @@ class ArchiveReason(StrEnum):
     LAGGING = "Lagging"
     NO_HEARTBEAT = "NoHeartbeat"
     NO_NETWORK = "NoNetwork"
+    NO_ACTIVE_SITE = "NoActiveSite"
     DUPLICATE = "Duplicate"
     DUPLICATE_SITE = "DuplicateSite"
     AWAITING_TAKEOVER = "AwaitingTakeover"

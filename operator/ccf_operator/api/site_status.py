@@ -10,6 +10,7 @@ from enum import StrEnum
 from pydantic import Field
 
 from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
+from ccf_operator.model.stored_formats import ARCHIVE_MEMORY
 
 
 class SiteRole(StrEnum):
@@ -21,12 +22,49 @@ class SiteRole(StrEnum):
     SUPERSEDED = "Superseded"
 
 
+class Absence(StrEnum):
+    """Why the active site may not be using a location, so that it would not notice a failover there."""
+
+    MOVED = "Moved"
+    STOPPED = "Stopped"
+    SILENT = "Silent"
+    COPIED = "Copied"
+
+
+class OpenLocation(StatusModel):
+    """A location at which a standby could take over."""
+
+    location: str = Field(description="Digest of the location.")
+    epoch: int | None = Field(default=None, description="Epoch in which the site left it. Absent for a new location.")
+
+
+class ArchiveMemory(StatusModel):
+    """The JSON value of the PVC annotation `ccf.dev/archive`."""
+
+    version: int = Field(default=ARCHIVE_MEMORY.version, description="Version of this format.")
+    revision: int = Field(default=0, description="Number that grows with each change.")
+    location: str | None = Field(default=None, description="Digest of the archive's location.")
+    owners: list[str] = Field(default_factory=list, description="UIDs of the archive's owners, which identify it.")
+    epoch: int = Field(default=0, description="Latest known epoch of the archive.")
+    recovery_count: int = Field(default=0, description="Recovery count of the archive's latest known service.")
+    owned_service: str | None = Field(default=None, description="Its latest service when this site last owned it.")
+    active_site: str | None = Field(default=None, description="Site that has taken over. Absent on the active site.")
+    others: list[OpenLocation] = Field(default_factory=list, description="Other locations that are not closed yet.")
+
+    @property
+    def locations(self) -> set[str]:
+        """The digests of all locations that are not closed."""
+        return {*filter(None, [self.location]), *(other.location for other in self.others)}
+
+
 class Promotion(StatusModel):
     """A takeover of the archive from another site."""
 
     decision: str | None = Field(default=None, description="Name of the Failover decision. Absent in a switchover.")
     from_site: str | None = Field(default=None, description="Site that owned the archive.")
     fenced_epoch: Internal[int | None] = Field(default=None, description="Epoch in which that site was fenced.")
+    fenced_at: Internal[Moment | None] = Field(default=None, description="Creation time of the decision.")
+    aborted_by: str | None = Field(default=None, description="Name of an Abort decision that is being checked.")
     service: Internal[str | None] = Field(default=None, description="Service that a standby has claimed.")
     claimed_at: Moment | None = Field(default=None, description="Time when a standby's claim succeeded.")
     problem: Internal[str | None] = Field(default=None, description="Why the last try of that claim failed.")
@@ -47,10 +85,21 @@ class SiteStatus(StatusModel):
     active_site_recovering: bool | None = Field(
         default=None, description="Whether that site has begun a recovery and archived nothing since."
     )
+    absence: Internal[Absence | None] = Field(default=None, description="Why that site may have left this location.")
+    superseded_at: Internal[Moment | None] = Field(default=None, description="Time when this site gave way.")
     handed_over: Internal[bool | None] = Field(default=None, description="Whether a switchover superseded this site.")
     token: str | None = Field(default=None, description="Token for a Failover decision, if one is possible.")
+    abort_token: str | None = Field(default=None, description="Token for an Abort decision that cancels a failover.")
     possible_loss: list[str] | None = Field(default=None, description="What a failover may lose.")
     tx_id: RecordedTxID | None = Field(
         default=None, alias="txID", description="Last transaction that the latest failover or switchover kept."
     )
     promotion: Promotion | None = Field(default=None, description="The takeover that is in progress.")
+    memory: Internal[ArchiveMemory | None] = Field(default=None, description="What the site's PVCs must remember.")
+    settings: Internal[dict[str, str] | None] = Field(
+        default=None, description="The CCFArchive's spec for each open location, as JSON. It is needed to close them."
+    )
+    closing_since: Internal[Moment | None] = Field(default=None, description="Since when a location is being closed.")
+    is_forgetting: Internal[bool | None] = Field(
+        default=None, description="Whether the site has stopped archiving, and removes the memory from its PVCs."
+    )

@@ -11,6 +11,7 @@ from enum import StrEnum
 
 from ccf_operator.api.base import ApiModel, RecordedTxID
 from ccf_operator.api.service_status import LedgerVersions
+from ccf_operator.api.site_status import Absence
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
@@ -33,6 +34,32 @@ class Site(ApiModel):
     uid: str
     name: str | None = None
 
+    @property
+    def departure(self) -> Absence | None:
+        """How the site has left this location, if it has."""
+        how = (self.name or "").partition("/")[2]
+        return next((known for known in Absence if known == how), None) if how else None
+
+
+def departed_name(site: str | None, how: Absence) -> str:
+    """Return the name under which a site closes a location.
+
+    Release 0.3.0 rejects a record with a new field. It reads this name, which no decision can confirm as fenced.
+    """
+    return f"{site}/{how}"
+
+
+class KnownArchive(ApiModel):
+    """The archive that a site expects. Its owners and its epoch identify it, because a move keeps both."""
+
+    owners: tuple[str, ...] = ()
+    epoch: int = 0
+    recovery_count: int = 0
+    """A location whose ledger was recovered fewer times is older."""
+    active_site: str | None = None
+    """The site that this one follows."""
+    has_archived: bool = False
+
 
 class ArchiveOrder(ApiModel):
     """The parameters of a pod. Each task ignores the ones that it does not need."""
@@ -43,6 +70,7 @@ class ArchiveOrder(ApiModel):
     site: Site
     former_uids: tuple[str, ...] = ()
     """The networks whose own volumes this one has adopted. It inherits their ownership of the archive."""
+    known: KnownArchive = KnownArchive()
     attempt: int = 0
     """The recovery attempt that claims or hands over. For an archiver, the next attempt, whose claim stops it."""
     service: str | None = None
@@ -81,7 +109,17 @@ class Ownership(ApiModel):
     @property
     def active_site(self) -> str:
         """Return the name of the site that may run the service, which a failover must confirm as fenced."""
-        return self.handed_to or self.owner.name or "unnamed"
+        return self.handed_to or (self.owner.name or "unnamed").partition("/")[0]
+
+    @property
+    def open_epoch(self) -> int:
+        """The epoch without a claim that closed this location. The archive continues from it at its next location."""
+        return self.epoch - (self.owner.departure is not None)
+
+    @property
+    def awaits_service(self) -> bool:
+        """Whether the log ends with the claim of a recovery."""
+        return self.is_recovering and self.handed_to is None and self.owner.departure is None
 
 
 class Result(StrEnum):
@@ -90,6 +128,7 @@ class Result(StrEnum):
     WORKING = "Working"
     DONE = "Done"
     SUPERSEDED = "Superseded"
+    WRONG_ARCHIVE = "WrongArchive"
     EXPIRED = "Expired"
     FAILED = "Failed"
     DAMAGED = "Damaged"
@@ -103,6 +142,9 @@ class ArchiveReport(ApiModel):
     failure: Failure | None = None
     problem: str | None = None
     ownership: Ownership | None = None
+    former_owners: tuple[str, ...] = ()
+    has_successor: bool | None = None
+    """Whether the archive has a service that was recovered from the claimed one."""
     service: str | None = None
     tx_id: RecordedTxID | None = None
     recovery_count: int | None = None

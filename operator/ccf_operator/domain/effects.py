@@ -7,11 +7,12 @@ that it concerns, when it runs, and how a failed attempt is recognized. `control
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import IntEnum, StrEnum, auto
 from typing import ClassVar, Literal, NamedTuple
 
+from ccf_operator.api.backup_location import BackupLocation
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.contract.archive import Task
@@ -166,6 +167,14 @@ class AnnotateClaim(_VolumeEffect):
 
 
 @dataclass(frozen=True)
+class RememberArchive(_VolumeEffect):
+    """Set or remove the archive annotation on the PVC with this UID."""
+
+    uid: str
+    annotation: str | None
+
+
+@dataclass(frozen=True)
 class ExpandClaim(_VolumeEffect):
     """Set the requested size of the PVC with this UID. The size is always above the PVC's capacity."""
 
@@ -225,6 +234,7 @@ class RunArchivePod(_PodEffect):
     task: Task
     order_json: str
     digest: str
+    destination: BackupLocation = field(compare=False, repr=False)
 
 
 @dataclass(frozen=True)
@@ -625,6 +635,7 @@ Effect = (
     CreateClaim
     | RecreateClaim
     | AnnotateClaim
+    | RememberArchive
     | ExpandClaim
     | CreateVolumeSnapshot
     | ScanVolume

@@ -94,6 +94,8 @@ CREATED_FOR = f"{GROUP}/created-for"
 
 VOLUME_ANNOTATION = f"{GROUP}/recovery"
 """Annotation on a PVC with the data needed to recover from that volume alone (see `contract.volume_annotation`)."""
+ARCHIVE_ANNOTATION = f"{GROUP}/archive"
+"""Annotation on a PVC with the archive that its ledger belongs to (see `domain.archive.memory`)."""
 
 ZONE = "topology.kubernetes.io/zone"
 HOSTNAME = "kubernetes.io/hostname"

@@ -53,6 +53,7 @@ class NewerFormat(ValueError):
 VOLUME_LAYOUT = StoredFormat("volume layout", 1)
 """The directories and files of a volume. The manifest of each generation records the version."""
 PVC_ANNOTATION = StoredFormat("recovery annotation", 1)
+ARCHIVE_MEMORY = StoredFormat("archive annotation", 1)
 STAGE_PLAN = StoredFormat("stage plan", 1)
 CHECKPOINT = StoredFormat("checkpoint", 4)
 BACKUP_MANIFEST = StoredFormat("backup manifest", 1)

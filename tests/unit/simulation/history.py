@@ -326,6 +326,8 @@ class History:
             case fx.AnnotateClaim(volume, uid, annotation):
                 self.invariants.volume_annotations_never_regress(self, volume, annotation, status)
                 self.cluster.annotate_claim(volume, uid, annotation)
+            case fx.RememberArchive(volume, uid, annotation):
+                self.cluster.annotate_claim(volume, uid, annotation, labels.ARCHIVE_ANNOTATION)
             case fx.CreateVolumeSnapshot(name):
                 self.volume_snapshots.setdefault(
                     name, VolumeSnapshotView(name, name, ready=self.snapshots_become_ready)

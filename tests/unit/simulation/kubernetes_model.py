@@ -308,10 +308,10 @@ class Kubernetes:
         if name not in self.claims:
             self.claims[name] = Claim(self._uid(), self.network_uid, waits_for=volume, name=name, volume=volume)
 
-    def annotate_claim(self, name: str, uid: str, annotation: str) -> None:
+    def annotate_claim(self, name: str, uid: str, annotation: str | None, key: str = labels.VOLUME_ANNOTATION) -> None:
         claim = self.claims.get(name)
         if claim is not None and claim.uid == uid:
-            claim.annotations[labels.VOLUME_ANNOTATION] = annotation
+            claim.annotations = {name: text for name, text in (claim.annotations | {key: annotation}).items() if text}
 
     def scan(self, volume: str, claim_uid: str, now: datetime) -> None:
         name = names.volume_scanner("bank", claim_uid)

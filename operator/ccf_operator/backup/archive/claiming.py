@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
@@ -11,6 +13,7 @@ from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
 
 _RESULTS: dict[type[Exception], Result] = {
     rules.Superseded: Result.SUPERSEDED,
+    rules.WrongArchive: Result.WRONG_ARCHIVE,
     ArchiveDamaged: Result.DAMAGED,
     NoConditionalWrites: Result.NO_CONDITIONAL_WRITES,
 }
@@ -25,19 +28,36 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     try:
         if (held := hold_claim(order, log)) is not None:
             return held
-        if order.site.name is None and order.fenced_epoch is None:
+        if order.site.departure is not None:
+            _close(order, log)
+        elif order.site.name is None and order.fenced_epoch is None:
             rules.check_owner(log.refresh(), order)
         else:
             log.settle(order, Claim(service=order.service, fenced_epoch=order.fenced_epoch))
     except (StoreFailed, ValueError) as error:
         return describe_error(error, log.head)
-    return rules.describe(log.head, Result.DONE)
+    report = rules.describe(log.head, Result.DONE)
+    report.has_successor = (log.head is not None and order.service in log.head.services[:-1]) or None
+    return report
+
+
+def _close(order: ArchiveOrder, log: ArchiveLog) -> None:
+    """Close a location that the site has left. Raises Superseded if another site has taken over there."""
+    if (head := log.refresh()) is None:
+        return
+    if rules.is_owner(head, order):
+        log.settle(order, Claim(service=order.service))
+    elif head.owners & {order.site.uid, *order.former_uids}:
+        with suppress(rules.WrongArchive):
+            rules.check_owner(head, order)
 
 
 def describe_error(error: Exception, head: Head | None = None) -> ArchiveReport:
     """Return the report of any archive pod for an error, with the last known state of the archive."""
     result = next((result for kind, result in _RESULTS.items() if isinstance(error, kind)), Result.FAILED)
     report = rules.describe(head, result, (str(error) or type(error).__name__)[:600])
+    if result is Result.WRONG_ARCHIVE:  # Nothing at that location applies to this site.
+        return ArchiveReport(result=result, problem=report.problem)
     report.failure = error.failure if isinstance(error, StoreFailed) else None
     report.stopped_by = head.attempt if head is not None and isinstance(error, rules.Outdated) else None
     return report

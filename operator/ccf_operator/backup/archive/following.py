@@ -136,6 +136,7 @@ class Follower:
             head = self._refresh()
             try:
                 self._check_nothing_is_lost(head)
+                rules.check_known(head, self._order)
                 if head is not None:
                     self._replica.catch_up(head)
             except Moved:

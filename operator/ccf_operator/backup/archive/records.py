@@ -92,6 +92,11 @@ class Head(ApiModel):
     """The handover at which the ledger ends, if any."""
 
     @property
+    def owners(self) -> set[str]:
+        """The UIDs of all networks that have owned the archive."""
+        return {self.ownership.owner.uid, *self.former_owners}
+
+    @property
     def service(self) -> str | None:
         """The service that wrote the last transaction."""
         return self.services[-1] if self.services else None

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from ccf_operator.api.site_status import Absence
 from ccf_operator.backup.archive.records import Change, Claim, Handover, Head, Index, Segment
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Ownership, Result
 
 _UNRELATED = (
     "The archive belongs to another network, such as one that this network was restored from. To start a new archive, "
     "set spec.destination.prefix of the CCFArchive to an unused prefix."
+)
+_OLDER = (
+    "The location has an older state of this network's archive. Set spec.destination of the CCFArchive to the location "
+    "that was used last. A running service can also move to an unused prefix."
 )
 
 
@@ -19,6 +24,10 @@ class Refused(ValueError):
 
 class Superseded(Refused):
     """The writer's network does not own the archive."""
+
+
+class WrongArchive(Refused):
+    """The location does not have the archive that the writer's site knows."""
 
 
 class Outdated(Refused):
@@ -31,8 +40,29 @@ def is_owner(head: Head, order: ArchiveOrder) -> bool:
 
 
 def _is_unrelated(head: Head, order: ArchiveOrder) -> bool:
-    owners = {head.ownership.owner.uid, *head.former_owners}
-    return owners.isdisjoint((order.site.uid, *order.former_uids)) and order.service not in (None, *head.services)
+    own = order.site.uid, *order.former_uids, *order.known.owners
+    return head.owners.isdisjoint(own) and order.service not in (None, *head.services)
+
+
+def check_known(head: Head | None, order: ArchiveOrder) -> None:
+    """Raise WrongArchive if the location is empty, foreign or older, compared with the archive that the site knows.
+
+    TxIDs do not count, because a replaced site can be ahead of the archive.
+    """
+    known = order.known
+    if head is None or head.number == 0:
+        if known.has_archived:
+            raise WrongArchive("The location is empty, but this site has archived before.")
+    elif known.owners and head.owners.isdisjoint(known.owners):
+        if known.has_archived:
+            raise WrongArchive(_UNRELATED)
+    else:
+        found = head.ownership
+        # The epoch starts again if the followed site stops archiving and resumes elsewhere.
+        has_earlier_owner = found.open_epoch < known.epoch and found.active_site != known.active_site
+        has_ancestor = head.recovery_count < known.recovery_count and not found.awaits_service
+        if has_earlier_owner or (has_ancestor and not is_owner(head, order)):
+            raise WrongArchive(_OLDER)
 
 
 def check_owner(head: Head | None, order: ArchiveOrder) -> None:
@@ -45,15 +75,18 @@ def check_owner(head: Head | None, order: ArchiveOrder) -> None:
     owner, handed_to = head.ownership.owner, head.ownership.handed_to
     if _is_unrelated(head, order):
         raise Refused(_UNRELATED)
+    check_known(head, order)
     if handed_to is not None:
         raise Superseded(f"Site {owner.name} has handed the archive over to site {handed_to}.")
-    where = f" at site {owner.name}" if owner.name else ""
+    where = f" at site {head.ownership.active_site}" if owner.name else ""
     raise Superseded(f"The archive belongs to the CCFNetwork with UID {owner.uid}{where}.")
 
 
 def check_writer(head: Head | None, order: ArchiveOrder) -> None:
     """Raise Refused unless the pod may append ledger data or a handover."""
     check_owner(head, order)
+    if order.to_site is not None:  # Only a running service may fill an empty location.
+        check_known(head, order)
     if head is None or (not head.ownership.is_recovering and order.service == head.service and order.to_site is None):
         return  # The current service stays archived even if a lost status has lowered the attempt numbers.
     stopped_by = order.attempt if order.to_site is None else order.attempt + 1  # A handover follows its own claim.
@@ -66,7 +99,8 @@ def is_applied(head: Head, order: ArchiveOrder, change: Change) -> bool:
     if isinstance(change, Handover):
         return head.handover == change and not is_owner(head, order)
     is_claimed = head.ownership.is_recovering and head.ownership.owner == order.site
-    return isinstance(change, Claim) and is_claimed and order.attempt <= head.attempt
+    is_current = order.attempt <= head.attempt and order.known.epoch <= head.ownership.epoch
+    return isinstance(change, Claim) and is_claimed and is_current
 
 
 def advance(head: Head | None, order: ArchiveOrder, change: Change, now: datetime) -> Head:
@@ -81,6 +115,9 @@ def advance(head: Head | None, order: ArchiveOrder, change: Change, now: datetim
     if head.ownership.owner.uid != order.site.uid:
         after.former_owners = tuple(sorted({*head.former_owners, head.ownership.owner.uid}))
         after.attempt = -1  # Each network counts its own attempts.
+    if order.site.uid in order.known.owners and order.site.departure is None:  # A new location continues the archive.
+        after.former_owners = tuple(sorted({*after.former_owners} | {*order.known.owners} - {order.site.uid}))
+        after.ownership.epoch = max(after.ownership.epoch, order.known.epoch)
     match change:
         case Segment():
             _add_segment(after, change)
@@ -125,6 +162,10 @@ def _add_index(head: Head, index: Index) -> None:
 
 def _check_claim(head: Head, order: ArchiveOrder, claim: Claim) -> bool:
     """Raise Refused unless the network may claim the archive. Return whether the claim accepts a handover."""
+    if order.site.departure is not None:
+        check_owner(head, order)
+        return False
+    check_known(head, order)
     if claim.service is None and head.service is None:
         raise Refused("The archive has no transactions.")
     is_destination = order.site.name is not None and head.ownership.handed_to == order.site.name
@@ -133,6 +174,8 @@ def _check_claim(head: Head, order: ArchiveOrder, claim: Claim) -> bool:
         return True
     if claim.fenced_epoch != head.ownership.epoch or _is_unrelated(head, order):
         check_owner(head, order)
+    if head.ownership.owner.departure is Absence.MOVED:
+        raise WrongArchive(_OLDER)
     return False
 
 
@@ -153,5 +196,6 @@ def describe(head: Head | None, result: Result = Result.WORKING, problem: str | 
     report = ArchiveReport(result=result, problem=problem)
     if head is not None:
         report.ownership, report.archived_at = head.ownership, head.archived_at
+        report.former_owners = head.former_owners
         report.service, report.recovery_count, report.tx_id = head.service, head.recovery_count, head.tx_id
     return report

@@ -102,6 +102,10 @@ def abort_decision(network: Network, reason: str | None) -> Decision:
 
     Raises Failure (NOT_NOW) if there is neither, or while the operator terminates the nodes for the requested recovery.
     """
+    if (site := network.status.archive) is not None and site.role is SiteRole.PROMOTING:
+        if site.abort_token is None:
+            raise Failure(Exit.NOT_NOW, "The takeover cannot be aborted now.", sentence(network.status.message))
+        return Decision(Action.ABORT, site.abort_token, reason=reason)
     if (start := network.status.start) is not None:
         if start.ending_since is not None:
             raise Failure(

@@ -133,7 +133,8 @@ async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) 
     """Abort the current attempt and pause recovery.
 
     No new attempt starts until you run 'resume'. The surviving ledgers are not changed. The command also cancels a
-    recovery that you started, if the operator has not begun to terminate the nodes.
+    recovery that you started, if the operator has not begun to terminate the nodes, and a failover that has not
+    claimed the archive.
     """
     await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
 

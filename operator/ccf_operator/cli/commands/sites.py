@@ -99,7 +99,8 @@ async def _final_tx_id(progress: Progress, action: Action) -> str | None:
     status = await progress.until(f"the {action.lower()}", lambda one: not _is_moving(one))
     site, is_failover = status.archive, action is Action.FAILOVER
     if site is None or is_failover != (site.role in (SiteRole.PROMOTING, SiteRole.ACTIVE)):
-        cause = "Another site has claimed the archive." if is_failover else "This site is still the active one."
+        answer = next((record.message for record in status.decisions if record.action == action), "It was withdrawn.")
+        cause = answer if is_failover else "This site is still the active one."
         fix = f"Review the current plan: {plugin_command('recovery', 'plan', progress.name)}"
         raise Failure(Exit.REFUSED, f"The {action.lower()} did not complete. {cause}", fix)
     return None if site.tx_id is None else str(site.tx_id)

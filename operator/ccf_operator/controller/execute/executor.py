@@ -236,6 +236,10 @@ class Executor:
                 changes = {labels.VOLUME_ANNOTATION: annotation}
                 # Require the observed version, because a newer annotation may describe a later service.
                 return str(await gateway.annotate_claim(namespace, volume, uid, version, changes))
+            case fx.RememberArchive(volume, uid, memory):
+                return str(
+                    await gateway.annotate_claim(namespace, volume, uid, None, {labels.ARCHIVE_ANNOTATION: memory})
+                )
             case fx.ExpandClaim(volume, uid, size):
                 return str(await gateway.expand_claim(namespace, volume, uid, size))
             case fx.CreateVolumeSnapshot(name, volume, class_name):
@@ -246,9 +250,7 @@ class Executor:
                 return await create_helper(helper_pods.image_probe_pod(spec, network, effect))
             case fx.SearchBackups():
                 return await create_helper(searcher_pod(spec, network, image, effect, status.service.adopted_from))
-            case fx.RunArchivePod():
-                assert observation.archive is not None
-                destination = observation.archive.spec.destination
+            case fx.RunArchivePod(destination=destination):
                 return await create_helper(archive_task_pod(spec, network, image, effect, destination, status))
             case fx.FillVolume(volume):
                 wanted, restorer = restored_claim(spec, network, volume), restorer_pod(spec, network, image, volume)

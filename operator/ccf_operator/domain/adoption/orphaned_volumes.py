@@ -97,9 +97,9 @@ def service_without_volumes(context: ReadOnlyContext) -> str | None:
     return identity.fingerprint if identity.fingerprint not in (service.public_key, *context.status.ignored) else None
 
 
-def scans_of_orphaned_volumes(context: ReadOnlyContext) -> Iterator[Effect]:
-    """Return the effects that scan the orphaned volumes while a decision about them is needed."""
-    claims = orphaned_claims(context) if _needs_decision(context.status) else []
+def scans_of_orphaned_volumes(context: ReadOnlyContext, others: Iterable[ClaimView] = ()) -> Iterator[Effect]:
+    """Return the effects that scan the orphaned volumes while a decision about them is needed, or else `others`."""
+    claims = orphaned_claims(context) if _needs_decision(context.status) else list(others)
     return scan_changes(context.observation, claims, claim_scanners(context))
 
 
@@ -120,7 +120,7 @@ def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None
     known = _previous_scans(context.status.orphaned_volumes)
     volumes = [_describe(context, claim, known.get(claim.uid)) for claim in claims]
     waits = pods_possibly_running(context.observation) or any(volume.being_read for volume in volumes)
-    possible = _possible_services(_annotations_of(claims))
+    possible = _possible_services(annotations_of(claims))
     return OrphanedVolumes(
         token=None if waits else _token(context, claims),
         volumes=volumes,
@@ -167,43 +167,37 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
             raise RefusedDecision(
                 f"PVC {claim.name} may hold the newest ledger, but the operator cannot read it: {newer}"
             )
-    annotated = _annotations_of(claims)
+    annotated = annotations_of(claims)
     key = _select_service(annotated, decision)
+    adoption = adoption_of(context, decision.name, key, claims, annotated)
+    recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
+    adopted, counters = adoption.adopted, adoption.counters
+    adopted.possible_loss = _lost_later_services(context, key, recoveries)
+    if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
+        counters.next_attempt = max(counters.next_attempt, recoveries + GAP)
+    volumes = ", ".join(sorted(name for name, known in annotated.items() if known.service_key == key))
+    message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
+    return adoption, join_sentences(message, *describe_backups(adopted.backups or {}))
+
+
+def adoption_of(
+    context: ReadOnlyContext, decision: str, key: str, claims: list[ClaimView], annotated: dict[str, VolumeAnnotation]
+) -> AdoptVolumes:
+    """Return the adoption of these PVCs, with their annotations by name, to recover the service with this key."""
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
-    recoveries = max(it.recovery_count for it in of_service.values())
     node_volumes = _node_volumes(of_service)
     backups = {it.name: backup for it in claims if it.name in of_service and (backup := backup_on(context, it))}
     adopted = Adopted(
-        decision=decision.name,
+        decision=decision,
         at=context.now,
         network_uids=sorted({known.network_uid for known in annotated.values() if known.network_uid is not None}),
         node_volumes=node_volumes,
         backups=backups or None,
         restore_digest=restore_digest(context.spec) if backups else None,
-        possible_loss=_lost_later_services(context, key, recoveries),
         disks_kept=sorted(node for node, name in node_volumes.items() if _has_all_writes(context, of_service[name])),
         write_risks={node: risk for node, name in node_volumes.items() if (risk := of_service[name].write_risk)}
         or None,
     )
-    counters = counters_above_all_seen(context)
-    if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
-        counters = counters.model_copy(update={"next_attempt": max(counters.next_attempt, recoveries + GAP)})
-    adoption = adoption_of(context, key, claims, annotated, adopted, counters)
-    volumes = ", ".join(sorted(of_service))
-    message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
-    return adoption, join_sentences(message, *describe_backups(backups))
-
-
-def adoption_of(
-    context: ReadOnlyContext,
-    key: str,
-    claims: list[ClaimView],
-    annotated: dict[str, VolumeAnnotation],
-    adopted: Adopted,
-    counters: Counters,
-) -> AdoptVolumes:
-    """Return the adoption of these PVCs, with their annotations by name, to recover the service with this key."""
-    of_service = {name: known for name, known in annotated.items() if known.service_key == key}
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     deleted = {known.network_uid for known in of_service.values() if known.network_deleted}
@@ -214,7 +208,7 @@ def adoption_of(
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
         adopted=adopted,
-        counters=counters,
+        counters=counters_above_all_seen(context).model_copy(),
     )
 
 
@@ -296,7 +290,7 @@ def _lost_later_services(context: ReadOnlyContext, key: str, recoveries: int) ->
     ]
 
 
-def _annotations_of(claims: Iterable[ClaimView]) -> dict[str, VolumeAnnotation]:
+def annotations_of(claims: Iterable[ClaimView]) -> dict[str, VolumeAnnotation]:
     """Return the annotations of these PVCs by PVC name."""
     return {claim.name: known for claim in claims if (known := annotation_on(claim)) is not None}
 

@@ -30,6 +30,9 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
 
     A change to the high-water mark alone causes no update, because the mark grows constantly.
     """
+    if context.status.is_superseded and not any(context.status.live_nodes()):
+        yield from final_annotations(context)
+        return
     for volume in context.status.volumes:
         known = _current_annotation(context, volume)
         if context.status.attempt is None or (known is None and context.status.promotion is not None):
@@ -41,7 +44,7 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
 
 
 def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
-    """Yield the annotation updates for a CCFNetwork that is being deleted.
+    """Yield the annotation updates for a CCFNetwork that is being deleted, or that another site has replaced.
 
     The annotations are marked as final unless the members may have opened a recovered service that the status does not
     record.
@@ -52,7 +55,7 @@ def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
         current, known = annotation_of(context, volume), _current_annotation(context, volume)
         if current is None:
             continue
-        wanted = current.model_copy(update={"final": settled, "network_deleted": True})
+        wanted = current.model_copy(update={"final": settled, "network_deleted": context.observation.deleting or None})
         if known is None or write_annotation(wanted) != write_annotation(known):
             yield from _write(context, volume, wanted)
 

@@ -14,7 +14,7 @@ from ccf_operator.api.site_status import SiteRole
 from ccf_operator.api.spec import AccessMode
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.archive import Task
-from ccf_operator.domain.archive.pods import archive_pod, final_report, has_moved
+from ccf_operator.domain.archive.pods import archive_pod, final_report, is_open_location
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, Effect
 from ccf_operator.domain.helper_pods.lifecycle import helper_pod_changes, own_pods
@@ -45,7 +45,7 @@ def archiver_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     observation, status, wanted = context.observation, context.status, []
     is_shared = context.spec.storage.access_mode is not AccessMode.READ_WRITE_ONCE_POD
     may_run = observation.archive is not None and is_shared and not observation.namespace_terminating
-    may_run = may_run and not has_moved(context) and not _node_needs_quota(context)
+    may_run = may_run and is_open_location(context) and not _node_needs_quota(context)
     if may_run and has_service_to_archive(status) and (node := _choose_node(context)) is not None:
         archiver = archive_pod(
             context,

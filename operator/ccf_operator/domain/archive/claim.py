@@ -15,7 +15,18 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Result, Task
-from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, final_report, has_moved, site_name
+from ccf_operator.domain.archive.leaving import closing_pod, location_to_close
+from ccf_operator.domain.archive.pods import (
+    ArchivePod,
+    archive_pod,
+    failure_of,
+    final_report,
+    has_moved,
+    location_digest,
+    location_of,
+    site_name,
+)
+from ccf_operator.domain.backup_text import restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind, kind_of
@@ -39,8 +50,12 @@ def needs_claim(context: ReadOnlyContext) -> bool:
 def claim_obstacle(context: ReadOnlyContext) -> str | None:
     """Return why the CCFArchive no longer leads to the archive in which another site would have taken over."""
     if context.status.archive is not None and site_name(context) is None:
-        return "This site no longer has a CCFArchive with spec.site."
-    return "The CCFArchive's spec.destination was changed while the service was down." if has_moved(context) else None
+        return "The volumes belong to a site, but the network has no CCFArchive with spec.site. Create it."
+    if has_moved(context):
+        return "The CCFArchive's spec.destination is not the location at which this site last archived. Change it back."
+    if location_to_close(context) is not None and closing_pod(context) is None:
+        return "The archive was moved, and its previous location is not closed. A standby could take over there."
+    return None
 
 
 def claim_pod(context: ReadOnlyContext) -> ArchivePod:
@@ -49,16 +64,18 @@ def claim_pod(context: ReadOnlyContext) -> ArchivePod:
     found = archive_pod(
         context,
         Task.CLAIM,
+        only_reads=claim_obstacle(context) is not None,
         attempt=attempt.number,
         service=attempt.base_service,
         tx_id=attempt.winner.tx_id if attempt.winner is not None and site_name(context) else None,
     )
-    return _repeated(context, found) if site_name(context) else found
+    return repeated(context, found) if site_name(context) else found
 
 
 def is_just_promoted(context: ReadOnlyContext) -> bool:
     """Return whether a standby's own claim is so recent that the attempt needs no pod until it has a winner."""
-    attempt, promotion = context.attempt, context.status.promotion
+    attempt, site = context.attempt, context.status.archive
+    promotion = site.promotion if site is not None and site.tx_id is not None else None
     if promotion is None or promotion.claimed_at is None or attempt.winner is not None:
         return False
     return promotion.service == attempt.base_service and context.now - promotion.claimed_at <= REPEAT_AFTER
@@ -70,10 +87,11 @@ def owner_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
     is_down = status.service.opened_at is not None and status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
     if not is_down or status.is_superseded or site_name(context) is None:
         return None
-    return _repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))
+    return repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))
 
 
-def _repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
+def repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
+    """Return the pod, marked for replacement if its result is old."""
     is_due = pod.done_at is not None and context.now - pod.done_at > REPEAT_AFTER
     return replace(pod, wanted=replace(pod.wanted, outdated=True)) if is_due else pod
 
@@ -89,7 +107,7 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
     if context.status.archive is not None and is_just_promoted(context):
         claim.state, claim.tx_id = ClaimState.CONFIRMED, context.status.archive.tx_id
         return claim
-    pod = claim_pod(context)
+    pod = closing_pod(context) or claim_pod(context)
     valid_for = VALID_FOR if site_name(context) else timedelta.max
     if (report := pod.final) is not None and pod.done_at is not None and now - pod.done_at <= valid_for:
         claim.state, claim.since, claim.problem = ClaimState.CONFIRMED, pod.done_at, None
@@ -127,20 +145,54 @@ def claim_hold(context: ReadOnlyContext) -> AttemptState | None:
     return AttemptState(phase, Reason.ARCHIVE_UNREACHABLE, claim.problem or "", waiver_token(context.uid, attempt))
 
 
-def find_takeover(context: ReadOnlyContext) -> ArchiveReport | None:
-    """Return the final report of a pod that has found that this site no longer owns the archive, or has handed it over.
+def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
+    """Return the report of a claim or an archiver that shows this site as the owner at the current destination."""
+    observation, status = context.observation, context.status
+    if status.attempt is not None and claim_obstacle(context) is not None:
+        return None
+    for pod in own_pods(observation, Kind.ARCHIVER if status.attempt is None else Kind.CLAIMER):
+        report = final_report(pod) or observation.archive_reports.get(pod.name)
+        if report is None or report.error or (found := report.ownership) is None or found.handed_to is not None:
+            continue
+        is_owner = (found.owner.uid, found.owner.name) == (context.uid, site_name(context))
+        is_current = report.service == status.service.public_key if status.attempt is None else found.is_recovering
+        if is_owner and is_current and location_of(pod) == location_digest(context):
+            return report
+    return None
+
+
+def find_takeover(context: ReadOnlyContext) -> tuple[ArchiveReport, str | None] | None:
+    """Return the final report of a pod which shows that the recorded service must not run here, and its location.
 
     The pod of an earlier attempt counts too, unless an administrator has since fenced the owner that it found.
     """
-    site = context.status.archive
-    fenced = site.promotion.fenced_epoch if site is not None and site.promotion is not None else None
+    fenced = context.status.promotion.fenced_epoch if context.status.promotion is not None else None
     for pod in own_pods(context.observation, Kind.HANDOVER, Kind.CLAIMER, Kind.ARCHIVER):
         report = final_report(pod)
         if report is None or report.ownership is None or (fenced is not None and report.ownership.epoch <= fenced):
             continue
-        if report.result is Result.SUPERSEDED or (report.result is Result.DONE and kind_of(pod) is Kind.HANDOVER):
-            return report
+        is_replaced = report.result is Result.SUPERSEDED and _obeys(context, report)
+        is_handed_over = report.result is Result.DONE and kind_of(pod) is Kind.HANDOVER
+        if is_replaced or is_handed_over or (report.has_successor and _prefers_successor(context, report)):
+            return report, location_of(pod)
     return None
+
+
+def _obeys(context: ReadOnlyContext, report: ArchiveReport) -> bool:
+    """A network without a site gives way only if the archive was its own. It may have been restored from another's."""
+    status = context.status
+    if status.archive is not None or site_name(context) is not None:
+        return True
+    copied = status.adopted.network_uids if status.adopted is not None and not status.adopted.backups else ()
+    return not {context.uid, *(status.service.inherited_from or ()), *copied}.isdisjoint(report.former_owners)
+
+
+def _prefers_successor(context: ReadOnlyContext, report: ArchiveReport) -> bool:
+    """Return whether this is the attempt's own claim, and no administrator has chosen the earlier service."""
+    attempt = context.status.attempt
+    if attempt is None or attempt.winner or attempt.pinned or restored_backups(context.status):
+        return False
+    return site_name(context) is not None and claim_obstacle(context) is None and claim_pod(context).final == report
 
 
 def describe_takeover(site: SiteStatus) -> str:
@@ -148,5 +200,7 @@ def describe_takeover(site: SiteStatus) -> str:
     if site.handed_over:
         end = f" up to {site.tx_id}" if site.tx_id is not None else ""
         return f"The service was handed over to site {site.active_site} with all transactions{end}."
+    if site.promotion is not None:
+        return "The archive has a later service than these volumes, so the operator recovers that service instead."
     owner = f"Site {site.active_site}" if site.active_site not in (None, site.site) else "Another CCFNetwork"
     return f"{owner} owns the archive, so running the service here would fork its ledger."

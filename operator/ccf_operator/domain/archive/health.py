@@ -17,6 +17,7 @@ from ccf_operator.domain.archive.pods import final_report
 from ccf_operator.domain.archive.standby import (
     describe_handover,
     describe_silence,
+    describe_vacancy,
     latest_ownership,
     name_conflict,
     reported_silence,
@@ -76,7 +77,7 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
         status.archived_at = next((report.archived_at for report in reports if report.archived_at), None)
     problem = _problem(facts, pods)
     if (latest := latest_ownership(reports)) is not None:
-        status.active_site = latest.handed_to or latest.owner.name
+        status.active_site = latest.active_site if latest.owner.name else None
         if facts.role is SiteRole.STANDBY:
             problem = problem or _owner_problem(facts, latest)
 
@@ -156,6 +157,8 @@ def _owner_problem(facts: ArchiveFacts, ownership: Ownership) -> tuple[str, str]
     """Return the reason and the message if a standby has no other active site to follow."""
     if ownership.handed_to is not None:
         return ArchiveReason.AWAITING_TAKEOVER, describe_handover(ownership.handed_to)
+    if (vacancy := describe_vacancy(ownership, facts.pods[0].owner_uid)) is not None:
+        return ArchiveReason.NO_ACTIVE_SITE, vacancy
     conflict = name_conflict(ownership, facts.spec.site, facts.pods[0].owner_uid)
     return (ArchiveReason.DUPLICATE_SITE, conflict) if conflict is not None else None
 

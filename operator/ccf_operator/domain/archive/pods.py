@@ -6,10 +6,14 @@ A pod's name depends only on its task and its volume, so a replacement waits unt
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 
-from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result, Site, Task, parse_report
+from ccf_operator.api.archive import CCFArchiveSpec
+from ccf_operator.api.site_status import ArchiveMemory
+from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, KnownArchive, Result, Site, Task, parse_report
+from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RunArchivePod
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, own_pod
@@ -19,6 +23,9 @@ from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.store_location import location
 from ccf_operator.model import names
 from ccf_operator.model.digests import digest
+
+IDENTITY_RETRY = timedelta(minutes=10)
+"""The age at which a pod without access is replaced. Only a new pod gets the changed role of its ServiceAccount."""
 
 
 @dataclass(frozen=True)
@@ -41,39 +48,73 @@ class ArchivePod:
         return (ended.finished_at if ended is not None else None) or self.pod.created_at
 
 
-def archive_pod(context: ReadOnlyContext, task: Task, *, only_reads: bool = False, **fields: Any) -> ArchivePod:
+def archive_pod(
+    context: ReadOnlyContext,
+    task: Task,
+    archive: CCFArchiveSpec | None = None,
+    *,
+    only_reads: bool = False,
+    **fields: Any,
+) -> ArchivePod:
     """Describe a pod of a network that has an archive. `fields` are the task's own fields of `ArchiveOrder`.
 
     A pod with a `node` runs alongside that node. A pod that ends as Done or Superseded stays until its order changes.
     Any other pod is retried, and is also replaced when its settings or the operator's image change. A claim pod
-    that `only_reads` gets no site name, so it checks the owner without claiming.
+    that `only_reads` gets no site name, so it checks the owner without claiming. `archive` replaces the CCFArchive.
     """
     observation = context.observation
-    assert observation.archive is not None, "the network must have an archive"
-    archive = observation.archive.spec
-    promotion = context.status.promotion if task is Task.CLAIM and not only_reads else None
+    if archive is None:
+        assert observation.archive is not None, "the network must have an archive"
+        archive = observation.archive.spec
+    place = location(archive.destination, names.NetworkRef(context.name, context.namespace, context.uid))
+    where = _digest_of(place)
     order = ArchiveOrder(
-        location=location(archive.destination, names.NetworkRef(context.name, context.namespace, context.uid)),
+        location=place,
         network=context.name,
         namespace=context.namespace,
         site=Site(uid=context.uid, name=None if only_reads else archive.site),
         interval=archive.interval.total_seconds(),
         former_uids=tuple(context.status.service.inherited_from or ()),
-        fenced_epoch=promotion.fenced_epoch if promotion is not None else None,
         **fields,
     )
     name = names.archive_pod(context.name, context.uid, task, order.volume)
     text = order.model_dump_json(by_alias=True, exclude_defaults=True)
     settings = [one.model_dump(mode="json") for one in (archive, context.spec.pods, *context.spec.image_pull_secrets)]
-    create = RunArchivePod(name, task, text, f"{digest(text)}-{digest([observation.stage_image, settings])}")
+    order.known = _known_archive(context, order.site, where)  # What a site learns from a pod must not replace that pod.
+    inputs = f"{digest(text)}-{digest([observation.stage_image, settings])}@{where}"
+    create = RunArchivePod(
+        name, task, order.model_dump_json(by_alias=True, exclude_defaults=True), inputs, archive.destination
+    )
 
     pod = own_pod(observation, KIND_BY_TASK[task], name)
     if pod is None or not (pod.spec_digest or "").startswith(digest(text)):
         return ArchivePod(WantedPod(name, create, outdated=pod is not None), None, None, None)
     final = final_report(pod)
     keep = final is not None and final.result in (Result.DONE, Result.SUPERSEDED)
-    wanted = WantedPod(name, create, keep=keep, outdated=not keep and pod.spec_digest != create.digest)
-    return ArchivePod(wanted, pod, final, final or observation.archive_reports.get(name))
+    latest = final or observation.archive_reports.get(name)
+    is_denied = place.workload_identity and latest is not None and latest.failure is Failure.ACCESS_DENIED
+    is_outdated = pod.spec_digest != create.digest or (is_denied and context.now - pod.created_at > IDENTITY_RETRY)
+    return ArchivePod(WantedPod(name, create, keep=keep, outdated=is_outdated and not keep), pod, final, latest)
+
+
+def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArchive:
+    status = context.status
+    memory = (status.archive.memory if status.archive is not None else None) or ArchiveMemory()
+    left_in = next((it.epoch for it in memory.others if it.location == where and site.departure), None)
+    # Where a site has owned the archive, a failover can replace it before it has archived its latest service.
+    is_familiar = bool(memory.owners) and (where == memory.location or left_in is not None)
+    return KnownArchive(
+        owners=tuple(memory.owners),
+        epoch=memory.epoch if left_in is None else left_in,
+        recovery_count=0 if is_familiar else max(memory.recovery_count, status.service.recovery_count),
+        active_site=memory.active_site,
+        has_archived=memory.owned_service is not None,
+    )
+
+
+def location_of(pod: PodView) -> str | None:
+    """Return the digest of the location that a pod uses. Release 0.3.0 did not record it."""
+    return (pod.spec_digest or "").partition("@")[2] or None
 
 
 def final_report(pod: PodView) -> ArchiveReport | None:
@@ -105,8 +146,21 @@ def location_digest(context: ReadOnlyContext) -> str | None:
     """Identify the archive that the CCFArchive points to. Credentials and other access settings do not count."""
     if (archive := context.observation.archive) is None:
         return None
-    found = location(archive.spec.destination, names.NetworkRef(context.name, context.namespace, context.uid))
+    return _digest_of(
+        location(archive.spec.destination, names.NetworkRef(context.name, context.namespace, context.uid))
+    )
+
+
+def _digest_of(found: Location) -> str:
     return digest([found.provider, found.endpoint, found.storage_account, found.bucket, found.prefix])
+
+
+def is_open_location(context: ReadOnlyContext) -> bool:
+    """Return whether the archiver may use the destination. A site must record it first, so that it can close it."""
+    site = context.status.archive
+    if site is None or site.memory is None or site_name(context) is None:
+        return True
+    return location_digest(context) in site.memory.locations
 
 
 def has_moved(context: ReadOnlyContext) -> bool:

@@ -7,12 +7,12 @@ until the promotion adopts them. The PVCs alone therefore show that a network wi
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import datetime
 from functools import partial
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.api.site_status import Promotion
+from ccf_operator.api.site_status import Absence, Promotion
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result, Task
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, site_name
@@ -23,9 +23,6 @@ from ccf_operator.domain.observation import only_reads
 from ccf_operator.model import names
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 
-FOLLOWER_GRACE = timedelta(seconds=10)
-"""How long after its claim a promotion waits for more than one follower."""
-
 
 def latest_volume_set(context: ReadOnlyContext) -> tuple[int, bool]:
     """Return the attempt number of the newest standby PVCs, or 0, and whether they still await their promotion."""
@@ -34,7 +31,7 @@ def latest_volume_set(context: ReadOnlyContext) -> tuple[int, bool]:
     latest = max(filter(None, numbers.values()), default=0)
     newest = [claims[name] for name, number in numbers.items() if number == latest]
     were_used = any(VOLUME_ANNOTATION in one.annotations or one.uid in context.status.ignored for one in newest)
-    return latest, bool(newest) and not were_used
+    return latest, bool(newest) and not were_used and not any(context.status.volume(it.name) for it in newest)
 
 
 def has_node_pods(context: ReadOnlyContext) -> bool:
@@ -77,7 +74,11 @@ def promotion_claim(context: ReadOnlyContext) -> ArchivePod | None:
     promotion = context.status.promotion
     if promotion is None or promotion.claimed_at is not None or site_name(context) is None:
         return None
-    return archive_pod(context, Task.CLAIM, attempt=context.status.counters.next_attempt)
+    attempt, decision = context.status.counters.next_attempt, context.status.decision(promotion.decision)
+    if promotion.aborted_by is not None:
+        return archive_pod(context, Task.CLAIM, only_reads=True, attempt=attempt)
+    fenced_at = promotion.fenced_at or (decision.at if decision is not None else None)
+    return archive_pod(context, Task.CLAIM, attempt=attempt, fenced_epoch=promotion.fenced_epoch, fenced_at=fenced_at)
 
 
 def finished_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:
@@ -89,13 +90,6 @@ def finished_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str
         if one.final is not None and one.final.result is Result.DONE and (found := one.final.annotation) is not None
         if (found.service_key, found.high_water_mark) == (promotion.service, context.status.archive.tx_id)
     }
-
-
-def awaits_followers(context: ReadOnlyContext, promotion: Promotion, finished: int) -> bool:
-    """Return whether a promotion waits. One volume suffices, but each further one saves a joiner its download."""
-    if not finished or promotion.claimed_at is None:
-        return True
-    return finished < context.spec.nodes and context.now - promotion.claimed_at < FOLLOWER_GRACE
 
 
 def host_problem(context: ReadOnlyContext, follower: ArchivePod) -> str | None:
@@ -118,7 +112,25 @@ def standby_failure(context: ReadOnlyContext, one: ArchivePod) -> str | None:
         return host_problem(context, one) or failure_of(context, one)
     if ownership.owner.name is None:
         return "The active site's CCFArchive has no spec.site, so no standby can take over."
-    return failure_of(context, one) or name_conflict(ownership, site_name(context), context.uid)
+    return (
+        failure_of(context, one)
+        or name_conflict(ownership, site_name(context), context.uid)
+        or (describe_vacancy(ownership, context.uid) if context.status.promotion is None else None)
+    )
+
+
+def describe_vacancy(ownership: Ownership, uid: str | None) -> str | None:
+    """Return a message if the log shows that no other site writes to a standby's location."""
+    if ownership.owner.departure is Absence.MOVED:
+        return f"Site {ownership.active_site} has moved the archive. Set spec.destination to its new location."
+    if ownership.owner.departure is Absence.STOPPED:
+        return f"Site {ownership.active_site} has stopped archiving here. Check its CCFArchive."
+    if ownership.owner.uid == uid and ownership.handed_to is None:
+        return (
+            "This standby was the last site to write to this location. Check spec.destination. If no site runs the "
+            "service, fail over, and name this site as the fenced one."
+        )
+    return None
 
 
 def name_conflict(ownership: Ownership, site: str | None, uid: str | None) -> str | None:
@@ -166,8 +178,9 @@ def describe_silence(site: str | None, since: datetime) -> str:
 
 
 def is_archive_damaged(context: ReadOnlyContext) -> bool:
-    """Return whether damage stops every follower that reports, so that a promotion could not finish."""
-    return {one.latest.result for one in followers(context).values() if one.latest} == {Result.DAMAGED}
+    """Return whether damage or a wrong location stops every follower that reports."""
+    results = {one.latest.result for one in followers(context).values() if one.latest}
+    return bool(results) and results <= {Result.DAMAGED, Result.WRONG_ARCHIVE}
 
 
 def standby_reason(context: ReadOnlyContext) -> Reason:

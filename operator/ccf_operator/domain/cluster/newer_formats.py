@@ -13,8 +13,8 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import ClaimView, Observation, scanner_name
-from ccf_operator.model.labels import VOLUME_ANNOTATION
-from ccf_operator.model.stored_formats import PVC_ANNOTATION, VOLUME_LAYOUT, NewerFormat
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
+from ccf_operator.model.stored_formats import ARCHIVE_MEMORY, PVC_ANNOTATION, VOLUME_LAYOUT, NewerFormat
 
 
 def newer_formats(context: ReadOnlyContext) -> dict[str, str]:
@@ -37,13 +37,16 @@ def newer_format(context: ReadOnlyContext, claim: ClaimView) -> str | None:
 
 def newer_annotation(claim: ClaimView) -> str | None:
     """Return a message that names both versions if the PVC's annotation has a newer format."""
-    return _check_annotation(claim.annotations.get(VOLUME_ANNOTATION, ""))
+    return _check_annotation(
+        claim.annotations.get(VOLUME_ANNOTATION, ""), claim.annotations.get(ARCHIVE_ANNOTATION, "")
+    )
 
 
 @lru_cache(maxsize=64)  # each reconcile checks each PVC several times
-def _check_annotation(text: str) -> str | None:
+def _check_annotation(ledger: str, archive: str) -> str | None:
     try:
-        PVC_ANNOTATION.check_json(text, f"the annotation {VOLUME_ANNOTATION}")
+        PVC_ANNOTATION.check_json(ledger, f"the annotation {VOLUME_ANNOTATION}")
+        ARCHIVE_MEMORY.check_json(archive, f"the annotation {ARCHIVE_ANNOTATION}")
     except NewerFormat as newer:
         return str(newer)
     return None

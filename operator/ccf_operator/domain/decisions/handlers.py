@@ -22,6 +22,7 @@ from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.failover import abort_failover
 from ccf_operator.domain.decisions.rulings import (
     Abort,
     Approve,
@@ -125,7 +126,10 @@ def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
     There are three special cases. If a manually started recovery has no attempt yet, the ruling cancels that recovery.
     If the administrator must choose between two services that are both lost, the ruling discards the recovered one. An
     aborted switchover causes no pause, because its service is down until this site has recovered it.
+    Before a standby has an attempt, the decision aborts its failover.
     """
+    if context.status.is_standby and context.status.promotion is not None:
+        return abort_failover(context, context.status.promotion, decision)
     if context.status.start is not None:
         return _cancel_start(context.status.start, decision)
     attempt = _attempt(context, decision)

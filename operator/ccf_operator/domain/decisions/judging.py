@@ -86,11 +86,12 @@ def needed_decisions(context: ReadOnlyContext) -> list[DecisionRecord]:
     """
     existing = {decision.uid: decision for decision in context.observation.decisions}
     started = context.status.start.decision if context.status.start is not None else None
-    promoted = context.status.promotion.decision if context.status.promotion is not None else None
+    promotion = context.status.promotion
+    promoting = (promotion.decision, promotion.aborted_by) if promotion is not None else ()
     return [
         record
         for number, record in enumerate(context.status.decisions)
         if number < KEPT
-        or record.name in (started, promoted)
+        or record.name in (started, *promoting)
         or ((decision := existing.get(record.uid)) is not None and not is_answered(decision, record))
     ]

@@ -100,6 +100,14 @@ class Promote:
     promotion: Promotion
 
 
+@dataclass(frozen=True)
+class AbortPromotion:
+    """Stop claiming the archive, and find out whether the claim is already written."""
+
+    promotion: Promotion
+    decision: str
+
+
 Ruling = (
     Approve
     | GiveUpOldService
@@ -113,6 +121,7 @@ Ruling = (
     | WaiveClaim
     | CancelSwitchover
     | Promote
+    | AbortPromotion
     | AdoptVolumes
     | IgnoreVolumes
 )

@@ -23,10 +23,12 @@ _RETRIES = Step("If you can, fix the cause. The operator retries automatically."
 
 
 def add_missing_archive(context: ReadOnlyContext, message: Message) -> Message:
-    """Add a warning if the active site has lost its CCFArchive, which its standby cannot notice."""
+    """Add a warning if the active site has lost its CCFArchive."""
     status = context.status
     if status.archive is None or context.observation.archive is not None or not has_service_to_archive(status):
         return message
+    if not context.spec.standby:
+        return message.with_details("This site is closing its archive. Until then, a recovery needs an approval.")
     problem = "This site's CCFArchive is missing. No standby receives transactions, and a recovery needs an approval."
     step = Step("Create the CCFArchive again. If you have deleted the standby, remove spec.standby instead.")
     return message.with_details(problem).followed_by(optional(step))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import StandbyColumns
@@ -18,7 +19,7 @@ from ccf_operator.domain.archive.standby import (
     working_reports,
 )
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, decision_step, for_person
 
 
 def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
@@ -29,10 +30,16 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
         step = Step("Create a CCFArchive with this site's name, and with the destination of the active site.")
         message = Message("A standby needs a CCFArchive with spec.site.").with_details(*_ignored_settings(context))
         return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
+    if site.promotion is not None and site.promotion.aborted_by is not None:
+        message = Message("The failover is being aborted. The operator checks whether its claim reached the archive.")
+        advice = for_person(ActionKind.FIX_INPUTS, Step("Make sure that this site can read the bucket."))
+        return message.with_details(site.promotion.problem).with_advice(advice if site.promotion.problem else None)
     if site.promotion is not None and site.promotion.problem is not None:
-        step = Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")
+        steps = [Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")]
+        if site.abort_token is not None:
+            steps.append(decision_step(context, "To cancel the failover, run:", Action.ABORT, site.abort_token))
         message = Message("This site cannot take over, because its claim failed.").with_details(site.promotion.problem)
-        return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
+        return message.with_advice(for_person(ActionKind.FIX_INPUTS, *steps))
     if reason is Reason.NOT_FOLLOWING and (since := silent_since(context)) is not None:
         step = Step(
             f"Check the CCFNetwork and the CCFArchive at site {site.active_site}. If its archive has moved, set the "

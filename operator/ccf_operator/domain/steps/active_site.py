@@ -7,21 +7,19 @@ from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.site_status import SiteRole, SiteStatus
-from ccf_operator.domain.archive.archiver import attempt_above_claims
 from ccf_operator.domain.archive.claim import (
     claim_hold,
     claim_obstacle,
     claim_pod,
     describe_takeover,
-    find_takeover,
     is_just_promoted,
     needs_claim,
     owner_check_pod,
     updated_claim,
 )
 from ccf_operator.domain.archive.fetching import fetch_failure, fetch_hold, fetch_pod, is_archive_better
-from ccf_operator.domain.archive.pods import failure_of, has_moved, location_digest, site_name
+from ccf_operator.domain.archive.leaving import closing_pod
+from ccf_operator.domain.archive.pods import ArchivePod, failure_of, site_name
 from ccf_operator.domain.archive.switchover import NEEDS_SITE, handover_hold, handover_pod, switchover_blocked
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import CreateClaim
@@ -32,40 +30,6 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.steps import attempt_lifecycle
-
-
-def update_role(draft: Draft, *, has_primary: bool) -> None:
-    """Record whether this site is active or superseded. Deleting the CCFArchive does not reactivate a site."""
-    status, site = draft.status, site_name(draft)
-    if status.service.public_key is None or (status.archive is not None and status.archive.role is not SiteRole.ACTIVE):
-        return
-    is_serving = has_primary and status.attempt is None and status.start is None
-    if is_serving:
-        status.counters.next_attempt = attempt_above_claims(draft)
-    if site is None:
-        # Another site may have replaced this one while it is down, and a standby can still do so later.
-        if is_serving and not (draft.spec.standby and draft.observation.archive is None):
-            status.archive = None
-    elif (report := find_takeover(draft)) is None or (found := report.ownership) is None:
-        status.archive = status.archive or SiteStatus(role=SiteRole.ACTIVE, site=site, active_site=site)
-        if is_serving:
-            status.archive.site = status.archive.active_site = site
-            status.archive.location = location_digest(draft)
-    else:
-        is_own_handover = found.handed_to is not None and found.owner.uid == draft.uid
-        was_switching = status.attempt is not None and status.attempt.is_handing_over
-        status.archive = SiteStatus(
-            role=SiteRole.SUPERSEDED,
-            site=site,
-            active_site=found.active_site,
-            location=(status.archive.location if status.archive is not None else None) or location_digest(draft),
-            epoch=found.epoch,
-            active_site_recovering=found.is_recovering or None,
-            handed_over=is_own_handover or (was_switching and found.is_lossless) or None,
-            tx_id=report.tx_id if is_own_handover else None,
-        )
-        reason = EventReason.HANDED_OVER if status.archive.handed_over else EventReason.SUPERSEDED
-        draft.add(Event(reason, describe_takeover(status.archive), warning=reason is EventReason.SUPERSEDED))
 
 
 def stop_superseded_site(draft: Draft) -> None:
@@ -144,11 +108,13 @@ def ensure_attempt_pods(draft: Draft) -> None:
     status = draft.status
     if status.is_standby:
         return
-    if status.attempt is None or draft.observation.archive is None:
+    if (closing := closing_pod(draft)) is not None:
+        pods: list[ArchivePod | None] = [closing]
+    elif status.attempt is None or draft.observation.archive is None:
         pods = [owner_check_pod(draft)]
     elif status.attempt.is_handing_over:
-        pods = [handover_pod(draft)]
+        pods = [claim_pod(draft) if claim_obstacle(draft) else handover_pod(draft)]
     else:
         pods = [None if is_just_promoted(draft) else claim_pod(draft), fetch_pod(draft)]
-    wanted = [pod.wanted for pod in pods if pod is not None and not has_moved(draft)]
+    wanted = [pod.wanted for pod in pods if pod is not None]
     draft.add(*helper_pod_changes(draft.observation, wanted, Kind.CLAIMER, Kind.HANDOVER, Kind.FOLLOWER))

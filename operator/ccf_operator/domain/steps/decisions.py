@@ -19,6 +19,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
     scans_of_orphaned_volumes,
     updated_orphaned_volumes,
 )
+from ccf_operator.domain.archive.takeover import unscanned_volumes
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.decisions import rulings
 from ccf_operator.domain.decisions.judging import is_answered, judge_decision, needed_decisions
@@ -103,6 +104,9 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             attempt_lifecycle.supersede_attempt(draft, why)
         case rulings.Promote(promotion):
             promote(draft, promotion)
+        case rulings.AbortPromotion(promotion, decision):
+            promotion.aborted_by = decision
+            promotion.problem = None
         case AdoptVolumes():
             write_adoption(draft, ruling)
         case IgnoreVolumes(ignored, counters):
@@ -113,7 +117,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
 
 def scan_orphaned_volumes(draft: Draft) -> None:
     """Scan the volumes that no network uses, so that an administrator can decide whether to adopt them."""
-    draft.add(*scans_of_orphaned_volumes(draft))
+    draft.add(*scans_of_orphaned_volumes(draft, unscanned_volumes(draft)))
     draft.status.orphaned_volumes = updated_orphaned_volumes(draft)
 
 

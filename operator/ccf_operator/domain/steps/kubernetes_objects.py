@@ -10,6 +10,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
 )
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.archive.archiver import archiver_changes
+from ccf_operator.domain.archive.memory import memory_changes
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
@@ -110,7 +111,9 @@ def ensure_other_objects(draft: Draft) -> None:
         draft.add(*claim_changes(draft), *expansion_changes(draft))
         if draft.status.needs_services and not draft.observation.namespace_terminating:
             draft.add(*_shared_objects(draft))
-    draft.add(*label_changes(draft), *releases_of_adopted_pods(draft), *annotation_changes(draft))
+    draft.add(
+        *label_changes(draft), *releases_of_adopted_pods(draft), *annotation_changes(draft), *memory_changes(draft)
+    )
     draft.add(*autoscaler_changes(draft), *unused_policy_copies(draft))
 
 

@@ -20,7 +20,7 @@ from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView, raised_high_water_mark
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.rollout.progress import suspended_rollout
-from ccf_operator.domain.steps import active_site, attempt_lifecycle
+from ccf_operator.domain.steps import active_site, attempt_lifecycle, site_role
 from ccf_operator.domain.steps.attempt import reconcile_attempt
 from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
@@ -41,7 +41,7 @@ class NodesOutcome:
 def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> NodesOutcome:
     """Begin or continue a recovery if one is due. Otherwise, scale the service and run its rollout."""
     status = draft.status
-    active_site.update_role(draft, has_primary=service.primary is not None)
+    site_role.update_role(draft, has_primary=service.primary is not None)
     if status.is_superseded:
         status.rollout = suspended_rollout(status)
         active_site.stop_superseded_site(draft)

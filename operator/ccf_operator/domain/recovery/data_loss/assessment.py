@@ -57,8 +57,7 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
         doubtful.public_key if doubtful is not None else None,
     )
     findings = [*ledgers.findings, *find_erased_openings(status, attempt, recovery_spec)]
-    if status.promotion is not None and status.promotion.service == attempt.base_service:
-        # No node wrote a standby's volumes. They must reach the claimed end of the archive, which is the mark.
+    if _relies_on_archive(status, attempt):
         of_nodes = TooFewLedgers, ConfigurationUnknown, ConfigurationsNotReported
         findings = [one for one in findings if not isinstance(one, of_nodes)]
     if status.adopted is not None:
@@ -69,6 +68,14 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
         elif findings:
             findings += _openings_shown(attempt)
     return LossAssessment(tuple(findings))
+
+
+def _relies_on_archive(status: NetworkStatus, attempt: Attempt) -> bool:
+    """Return whether it is enough to reach the archive's end. A site's own volumes need the usual proof."""
+    promotion, adopted = status.promotion, status.adopted
+    if promotion is None or promotion.service != attempt.base_service:
+        return False
+    return promotion.lossless or not (attempt.configuration or (adopted is not None and adopted.backups))
 
 
 def find_erased_openings(

@@ -1,0 +1,83 @@
+"""Keeps what a site knows about its archive on its PVCs, so that it outlives the status and the manifests.
+
+The status has a copy, because it is written before any PVC. The copy with the highest revision applies.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import lru_cache
+from typing import Any
+
+from ccf_operator.api.site_status import ArchiveMemory, SiteRole, SiteStatus
+from ccf_operator.contract.archive import ArchiveReport
+from ccf_operator.domain.cluster.newer_formats import newer_annotation
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import RememberArchive
+from ccf_operator.domain.observation import ClaimView
+from ccf_operator.model import names
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION
+
+
+def memory_on(claim: ClaimView) -> ArchiveMemory | None:
+    """Return what a PVC remembers. The result is shared, so do not change it."""
+    return _parse(text) if (text := claim.annotations.get(ARCHIVE_ANNOTATION)) else None
+
+
+@lru_cache(maxsize=64)
+def _parse(text: str) -> ArchiveMemory:
+    try:
+        return ArchiveMemory.model_validate_json(text)
+    except ValueError:  # Any text shows that the volume belongs to a site, whose recovery needs a claim.
+        return ArchiveMemory()
+
+
+def _current_claims(context: ReadOnlyContext) -> list[ClaimView]:
+    """Return the PVCs of the recorded service or of the standby. Others keep what was true for their own ledger."""
+    status, claims = context.status, context.observation.claims
+    if status.is_standby:
+        attempt = status.counters.next_attempt
+        return [it for name, it in claims.items() if names.standby_attempt(name, context.name, context.uid) == attempt]
+    used, key = {record.volume for record in status.live_nodes()}, status.service.public_key
+    return [claim for it in status.volumes if it.service == key or it.name in used if (claim := context.claim(it.name))]
+
+
+def memory_of_volumes(context: ReadOnlyContext) -> ArchiveMemory | None:
+    """Return the latest of the memories on the network's PVCs."""
+    return max(filter(None, map(memory_on, _current_claims(context))), key=lambda it: it.revision, default=None)
+
+
+def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
+    """Return the memory for a status that has none, such as one from release 0.3.0."""
+    memory, archive = ArchiveMemory(location=site.location), context.observation.archive
+    if site.role is SiteRole.SUPERSEDED:
+        memory.active_site, memory.epoch = site.active_site or "unnamed", site.epoch or 0
+    elif site.role is SiteRole.ACTIVE and site.location is not None and archive is not None and archive.service:
+        memory.owners, memory.owned_service = [context.uid], archive.service
+    return memory
+
+
+def revised(context: ReadOnlyContext, memory: ArchiveMemory, **changes: Any) -> ArchiveMemory:
+    """Return the memory with these changes. If there are any, its revision is higher than that on every PVC."""
+    if all(getattr(memory, name) == value for name, value in changes.items()):
+        return memory
+    stored = filter(None, map(memory_on, context.observation.claims.values()))
+    return memory.model_copy(update=changes | {"revision": max(it.revision for it in (memory, *stored)) + 1})
+
+
+def identity_in(report: ArchiveReport) -> dict[str, Any]:
+    """Return the fields of a memory that a pod has read from the archive."""
+    assert report.ownership is not None
+    owners = sorted({report.ownership.owner.uid, *report.former_owners})
+    return {"owners": owners, "epoch": report.ownership.open_epoch, "recovery_count": report.recovery_count or 0}
+
+
+def memory_changes(context: ReadOnlyContext) -> Iterator[RememberArchive]:
+    """Yield the effects that copy the memory to the PVCs, or remove it after the site has stopped archiving."""
+    if (site := context.status.archive) is None:
+        return
+    memory = None if site.is_forgetting else site.memory
+    text = memory.model_dump_json(by_alias=True, exclude_none=True) if memory is not None else None
+    for claim in _current_claims(context):
+        if claim.annotations.get(ARCHIVE_ANNOTATION) != text and not newer_annotation(claim):
+            yield RememberArchive(claim.name, claim.uid, text)

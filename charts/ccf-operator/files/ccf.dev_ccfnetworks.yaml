@@ -5942,11 +5942,26 @@ spec:
                   activeSiteRecovering:
                     description: Whether that site has begun a recovery and archived nothing since.
                     type: boolean
+                  absence:
+                    description: Internal.
+                    type: string
+                    enum:
+                    - Moved
+                    - Stopped
+                    - Silent
+                    - Copied
+                  supersededAt:
+                    description: Internal.
+                    type: string
+                    format: date-time
                   handedOver:
                     description: Internal.
                     type: boolean
                   token:
                     description: Token for a Failover decision, if one is possible.
+                    type: string
+                  abortToken:
+                    description: Token for an Abort decision that cancels a failover.
                     type: string
                   possibleLoss:
                     description: What a failover may lose.
@@ -5969,6 +5984,13 @@ spec:
                       fencedEpoch:
                         description: Internal.
                         type: integer
+                      fencedAt:
+                        description: Internal.
+                        type: string
+                        format: date-time
+                      abortedBy:
+                        description: Name of an Abort decision that is being checked.
+                        type: string
                       service:
                         description: Internal.
                         type: string
@@ -5982,6 +6004,62 @@ spec:
                       lossless:
                         description: Whether a handover proves that nothing is lost.
                         type: boolean
+                  memory:
+                    description: Internal.
+                    type: object
+                    properties:
+                      version:
+                        description: Internal.
+                        type: integer
+                      revision:
+                        description: Internal.
+                        type: integer
+                      location:
+                        description: Internal.
+                        type: string
+                      owners:
+                        description: Internal.
+                        type: array
+                        items:
+                          type: string
+                      epoch:
+                        description: Internal.
+                        type: integer
+                      recoveryCount:
+                        description: Internal.
+                        type: integer
+                      ownedService:
+                        description: Internal.
+                        type: string
+                      activeSite:
+                        description: Internal.
+                        type: string
+                      others:
+                        description: Internal.
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            location:
+                              description: Internal.
+                              type: string
+                            epoch:
+                              description: Internal.
+                              type: integer
+                          required:
+                          - location
+                  settings:
+                    description: Internal.
+                    type: object
+                    additionalProperties:
+                      type: string
+                  closingSince:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  isForgetting:
+                    description: Internal.
+                    type: boolean
                 required:
                 - role
               backupSearches:

@@ -127,6 +127,8 @@ class ArchivePod:
             self.ended = self.ended or Terminated(137, "Error", finished_at=self.connection.bucket.now)
 
     def tick(self, now: datetime) -> None:
+        if self.task is Task.FOLLOW and self.signals and now - self.ticked_at > timedelta(seconds=10):
+            self.signals.stepped_at = None  # It may have read the heartbeat in the middle of the other site's jump.
         self.ticked_at = now
         self.machine = self.machine or self._schedule()
         if self.machine is None or self.ended is not None:
@@ -261,6 +263,7 @@ class ArchivePod:
         volume = self.cluster.claims[order.volume or ""]
         head = self._refresh_follower()
         _check_nothing_is_lost(self._followed_ledger(), self.log, volume.name)
+        rules.check_known(head, order)
         if head is None or head.service is None:
             return rules.describe(head)
         if head != self._applied:

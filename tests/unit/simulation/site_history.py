@@ -137,6 +137,9 @@ class Site(History):
             for pod in site.archive_pods.values():
                 if pod.task is Task.FOLLOW:
                     pod.signals = None
+                elif pod.report is not None and pod.report.standbys is not None:
+                    pod.report.standbys.sites.clear()
+                    pod.report.standbys.are_required = False
         self.switch_over(to_site)
 
     def switch_over(self, to_site: str | None) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from copy import deepcopy
 from typing import TYPE_CHECKING
@@ -26,6 +25,10 @@ def edit_spec(site: Site, **fields: object) -> None:
     if (spec := site.spec.model_copy(update=fields)) != site.spec:
         site.spec = spec
         site.generation += 1
+
+
+def offers_failover(site: Site) -> bool:
+    return site.status.archive is not None and site.status.archive.token is not None
 
 
 class Administrator:
@@ -94,7 +97,7 @@ class Administrator:
     def fail_over(self, site: Site, *, is_truthful: bool = True) -> None:
         """Fence the site that the status names, and confirm that. A former network of the same site is already gone."""
         shown = site.status.archive
-        if shown is None or shown.token is None:
+        if not offers_failover(site):
             return
         other = self._sites.other(site)
         if not is_truthful:
@@ -108,7 +111,7 @@ class Administrator:
         self.decide(site, lambda: site.fail_over(shown.active_site))
 
     def abort(self, site: Site) -> None:
-        token = getattr(site.status.archive, "abort_token", None)
+        token = site.status.archive.abort_token if site.status.archive is not None else None
         self.decide(site, lambda: site.decide(Action.ABORT, token=token))
 
     def _may_waive(self, site: Site) -> bool:
@@ -125,7 +128,7 @@ class Administrator:
         status = site.status
         if site in self._sites.offline:
             return
-        if takes_risks and "failover" in status.next_step.lower() and status.archive and status.archive.token:
+        if takes_risks and "failover" in status.next_step.lower() and offers_failover(site):
             self.fail_over(site)
         elif '"standby": true' in status.next_step and not site.spec.standby:
             edit_spec(site, standby=True)
@@ -179,9 +182,7 @@ class Administrator:
         if turn >= 2 and any(pod.report and pod.report.error for pod in archivers):
             self.apply_archive(active, Bucket())
         elif self._sites.location(active) is self._sites.location(standby):
-            for volume in set(re.findall(r"delete PVC (\S+)", standby.status.message)) & standby.cluster.claims.keys():
-                self._sites.note(standby, "PVC deleted as advised")
-                standby.lose_claim(volume)
+            self._discard_as_advised(standby)
             if turn >= 5 and standby.role is not SiteRole.STANDBY:
                 self._rebuild(standby)
         self.apply_archive(standby, self._sites.location(active))
@@ -191,10 +192,12 @@ class Administrator:
         """No site serves, so look for a location from which one can take over."""
         sites = self._sites
         promoted = sites.invariants.promoted
+        if turn >= 8:
+            self._discard_as_advised(promoted)
         if turn % 2:
             return
         for site in promoted, sites.other(promoted):
-            if site.status.archive is not None and site.status.archive.token is not None:
+            if offers_failover(site):
                 self.fail_over(site)
                 sites.run(40, with_members=True)
                 return
@@ -204,6 +207,12 @@ class Administrator:
             bucket.objects = objects | bucket.objects
         for site in sites.sites:
             self.apply_archive(site, sites.invariants.latest_location)
+
+    def _discard_as_advised(self, site: Site) -> None:
+        for volume in list(site.cluster.claims):
+            if f"delete PVC {volume} " in site.status.message:
+                self._sites.note(site, "PVC deleted as advised")
+                site.lose_claim(volume)
 
     def _rebuild(self, site: Site) -> None:
         """Replace a network and its volumes with a new standby."""

@@ -9,7 +9,7 @@ from ccf_operator.contract.archive import Task
 from unit.simulation.bucket_model import Bucket, Upload
 from unit.simulation.events import EVENT_HANDLERS, Event
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.site_administrator import edit_spec
+from unit.simulation.site_administrator import edit_spec, offers_failover
 from unit.simulation.site_history import Site, active_site
 from unit.simulation.site_objects import back_up, restore
 from unit.simulation.two_sites import UNTIL_IDLE, TwoSites
@@ -76,8 +76,12 @@ def _deliver(sites: TwoSites, site: Site, how: int) -> None:
 
 
 def _standby(sites: TwoSites, site: Site) -> Site:
-    """Return this site if it offers a failover, or else the other."""
-    return site if site.status.archive is not None and site.status.archive.token else sites.other(site)
+    """Return this site if it offers a failover, or else the other. If neither does, let lost sites return first."""
+    if not any(map(offers_failover, sites.sites)):
+        for lost in [lost for lost in sites.sites if lost in sites.offline]:
+            sites.administrator.repair(lost)
+        sites.run(UNTIL_IDLE)
+    return site if offers_failover(site) else sites.other(site)
 
 
 def _switch_over(sites: TwoSites, site: Site, how: int) -> None:
@@ -96,7 +100,7 @@ def _abort_failover(sites: TwoSites, site: Site, how: int) -> None:
 
 def _draft_failover(sites: TwoSites, site: Site, how: int) -> None:
     site = _standby(sites, site)
-    if site.status.archive is not None and site.status.archive.token is not None:
+    if offers_failover(site):
         site.fail_over(site.status.archive.active_site)
         sites.administrator.drafts.append((site, site.decisions.pop()))
 

@@ -6,7 +6,6 @@ the operator's own record of roles, claims or approvals.
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -121,7 +120,7 @@ class SiteInvariants:
                 if not path.removeprefix("archive/").isdigit():
                     continue
                 record = records.load(content, path)
-                writer = by_name[record.head.ownership.owner.name]
+                writer = by_name[record.head.ownership.owner.name.partition("/")[0]]  # A closing claim adds its cause.
                 if isinstance(record.change, Handover):
                     self.promoted = by_name[record.change.to_site]
                     self._sites.note(writer, "handover written")
@@ -225,6 +224,6 @@ class SiteInvariants:
 def _covers(consent: Consent, commit: Commit, site: Site, ledger: Log) -> bool:
     """Return whether the approved text says that `site` may continue with `ledger`, which lacks this transaction."""
     if consent.action is Action.FAILOVER:
-        return re.search(rf"site {commit.site} committed [^.]*(\.\d+)?[^.]* lost", consent.text) is not None
+        return f"transactions that site {commit.site} committed after" in consent.text
     is_known = commit.site == site.name or commit.service == previous_service(ledger)
     return consent.site == site.name and bool(consent.text) and (is_known or commit.service[:8] in consent.text)

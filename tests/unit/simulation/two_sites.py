@@ -6,6 +6,7 @@ import copy
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
+from datetime import timedelta
 from functools import cache
 
 from ccf_operator.api.reasons import Reason
@@ -73,8 +74,10 @@ class TwoSites:
         self.trace.append(f"  {self.bucket.now:%d %H:%M:%S} {site.name}: {what} {detail}")
 
     def pass_time(self, seconds: float) -> None:
-        for site in self.sites:
-            site.pass_time(seconds / 2)
+        """Advance the clock. The active site's pods run first, because they would have signalled all the time."""
+        self.bucket.now += timedelta(seconds=seconds)
+        for site in self.invariants.promoted, self.other(self.invariants.promoted):
+            site.pass_time(0)
         self._reconciled.clear()
 
     def write(self) -> None:

@@ -16,9 +16,13 @@ import pytest
 
 from e2e.harness.environment import Environment, NotReady, prepare
 from e2e.harness.failure_report import pytest_runtest_makereport as pytest_runtest_makereport
+from e2e.harness.faults import LocalCluster
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network, Setting
 from e2e.harness.operator import Operator
+from e2e.harness.shared_bucket import SharedBucket
+from e2e.harness.site_pairs import print_state
+from e2e.harness.sites import Site
 from e2e.harness.waiting import eventually
 
 
@@ -97,6 +101,22 @@ def network(setting: Setting) -> Iterator[Callable[..., Network]]:
     yield make
     for one in created:
         one.stop()
+
+
+@pytest.fixture
+def sites(network: Callable[..., Network], other_setting: Setting, tmp_path: Path) -> Iterator[tuple[Site, Site]]:
+    """Two sites with one node each, which `open_pair` creates. They share a bucket, the members and the clients."""
+    if not isinstance(other_setting.faults, LocalCluster):
+        pytest.skip("only the pods of the local test cluster can reach a server on this machine")
+    east = network(nodes=1)
+    west = Network(other_setting, nodes=1, consortium=east.consortium, client=east.client, spec={**FAST_SPEC})
+    west.writer = east.writer
+    east.writer.interfaces = lambda: [node for bank in (east, west) if bank.pods() for node in bank.interfaces()]
+    with SharedBucket(tmp_path) as bucket:
+        pair = (Site("east", east, bucket), Site("west", west, bucket))
+        yield pair
+        for site in pair:
+            print_state(site)
 
 
 @pytest.fixture

@@ -42,6 +42,8 @@ ENTRIES_PER_SECOND = 5
 LATENCY_SECONDS, BUSY_SECONDS, IDLE_SECONDS = 20, 100, 50
 SETTLING_SECONDS = 130
 """The last snapshot can follow the last write by a minute. The archiver then stores it, and deletes old segments."""
+DECISION_SECONDS = 30
+"""The time from fencing to the decision. An earlier decision waits to see whether the fenced site still serves."""
 DAY = 86_400
 
 
@@ -138,6 +140,7 @@ def _fail_over(old: Site, new: Site) -> dict[Milestone, float]:
     old.network.delete()
     new.bucket.allow(new.name, WRITE)
     os.sync()
+    time.sleep(DECISION_SECONDS)
     bank = new.network
     with Recorder(bank.kubectl) as recorder:
         setup = Setup(bank, recorder, bank.object(), killed=(), survivor="")

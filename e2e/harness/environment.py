@@ -45,6 +45,7 @@ class Environment:
     setting: Setting
     helm: str
     operator_image: str
+    chart: Path = CHART
 
     def uninstall(self) -> subprocess.CompletedProcess[str]:
         """Run `helm uninstall` for the operator without checking the exit code."""
@@ -56,7 +57,7 @@ class Environment:
     def set_chart_value(self, name: str, value: object) -> None:
         """Upgrade the operator's release with one additional value. `install` reverts it."""
         self.setting.faults.require_alone("another revision of the chart")
-        command = [self.helm, "upgrade", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE, "--reuse-values"]
+        command = [self.helm, "upgrade", RELEASE, str(self.chart), "--namespace", OPERATOR_NAMESPACE, "--reuse-values"]
         environment = self.setting.kubectl.environment()
         command += ["--force-conflicts", "--set-json", f"{name}={json.dumps(value)}", "--wait", "--timeout", "180s"]
         done = subprocess.run(command, capture_output=True, text=True, env=environment)
@@ -65,16 +66,20 @@ class Environment:
     def grant_secret(self, namespace: str, secret: str) -> None:
         """Apply the chart's RBAC objects for one `operatorMembers` entry, without changing the shared release."""
         value = f"operatorMembers={json.dumps([{'namespace': namespace, 'secret': secret}])}"
-        command = [self.helm, "template", RELEASE, str(CHART), "--namespace", OPERATOR_NAMESPACE, "--set-json", value]
-        rights = _output([*command, "--show-only", "templates/operator-members.yaml"])
+        command = [self.helm, "template", RELEASE, str(self.chart), "--namespace", OPERATOR_NAMESPACE]
+        rights = _output([*command, "--set-json", value, "--show-only", "templates/operator-members.yaml"])
         self.setting.kubectl.within(namespace).run("apply", "--filename", "-", stdin=rights)
 
     def install_own_operator(self, namespace: str) -> None:
-        """Start an operator that watches only this namespace, and is deleted with it. Stop the shared one first."""
+        """Start or upgrade an operator that watches only this namespace, and is deleted with it.
+
+        Stop the shared operator first. Its CRDs stay as they are.
+        """
         kubectl = self.setting.kubectl.within(namespace)
         repository, _, tag = self.operator_image.rpartition(":")
         values = f"image.repository={repository},image.tag={tag},crd.install=false,watchNamespaces={{{namespace}}}"
-        command = [self.helm, "template", RELEASE, str(CHART), "--namespace", namespace, "--no-hooks", "--set", values]
+        command = [self.helm, "template", RELEASE, str(self.chart), "--namespace", namespace, "--no-hooks"]
+        command += ["--set", values]
         objects = [one for one in yaml.safe_load_all(_output(command)) if one]
         uid = kubectl.get("namespace", namespace)["metadata"]["uid"]
         owner = {"apiVersion": "v1", "kind": "Namespace", "name": namespace, "uid": uid}
@@ -176,8 +181,13 @@ def simulator_image(version: str | None = None) -> str:
 
 def install_checkout(environment: Environment, checkout: Path, tag: str = "earlier") -> None:
     """Build the operator of another checkout, and install it with that checkout's chart. `install` reverts it."""
+    install(build_checkout(environment, checkout, tag))
+
+
+def build_checkout(environment: Environment, checkout: Path, tag: str = "earlier") -> Environment:
+    """Build and load the operator of another checkout. Return an environment with its image and its chart."""
     image = _image(f"ccf-operator:{tag}", checkout / "Dockerfile", context=checkout)
-    install(replace(environment, operator_image=image), checkout / CHART.relative_to(ROOT))
+    return replace(environment, operator_image=image, chart=checkout / CHART.relative_to(ROOT))
 
 
 def _image(name: str, dockerfile: Path, *arguments: str, context: Path = ROOT) -> str:
@@ -186,7 +196,7 @@ def _image(name: str, dockerfile: Path, *arguments: str, context: Path = ROOT) -
     return _output([str(CLUSTER), "image", "load", name]).splitlines()[-1]
 
 
-def install(environment: Environment, chart: Path = CHART) -> None:
+def install(environment: Environment) -> None:
     """Install or upgrade the operator from the chart. Raises NotReady."""
     environment.setting.faults.require_alone("another revision of the chart")
     repository, _, tag = environment.operator_image.rpartition(":")
@@ -195,7 +205,7 @@ def install(environment: Environment, chart: Path = CHART) -> None:
         "upgrade",
         "--install",
         RELEASE,
-        str(chart),
+        str(environment.chart),
         "--namespace",
         OPERATOR_NAMESPACE,
         "--create-namespace",

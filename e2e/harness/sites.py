@@ -8,6 +8,7 @@ from typing import Any
 
 from e2e.harness.kubectl import Object
 from e2e.harness.network import Network
+from e2e.harness.operator import Operator
 from e2e.harness.shared_bucket import READ, SharedBucket
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
@@ -23,6 +24,11 @@ class Site:
     network: Network
     bucket: SharedBucket
 
+    @property
+    def operator(self) -> Operator:
+        """The operator that `install_own_operator` started for this site."""
+        return Operator(self.network.kubectl, self.network.setting.faults)
+
     def create_archive(self, actions: tuple[str, ...]) -> None:
         """Create the CCFArchive, with credentials that allow only these actions."""
         kubectl, name = self.network.kubectl, self.network.name
@@ -32,9 +38,9 @@ class Site:
             {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFArchive", "metadata": {"name": name}, "spec": spec}
         )
 
-    def stand_by(self) -> None:
-        """Create the network as a standby, or change it into one. It can only read the bucket."""
-        self.create_archive(READ)
+    def stand_by(self, actions: tuple[str, ...] = READ) -> None:
+        """Create the network as a standby, or change it into one. By default, it can only read the bucket."""
+        self.create_archive(actions)
         self.network.spec["standby"] = True
         self.network.create()
 
@@ -57,6 +63,20 @@ class Site:
             lambda it: is_ready(it) and it["activeSite"] == active.name and tx_id(it["txID"]) >= tx_id(last),
             within,
         )
+
+    def wait_until_following(self, active: Site) -> None:
+        """Wait until this site is a healthy standby that has caught up."""
+        self.network.wait_for(f"{self.name} is a standby", lambda it: it["reason"] == "Following" and is_ready(it))
+        self.wait_until_caught_up(active)
+        assert self.network.running_pod_uids() == set()
+
+    def crash(self) -> None:
+        """Stop the site's own operator, and kill the archiver and the nodes."""
+        network = self.network
+        self.operator.scale(0)
+        [archiver] = self.pods("archive")
+        network.setting.faults.kill_process(network.kubectl, archiver["metadata"]["name"], container=ARCHIVE_CONTAINER)
+        network.kill(*network.trusted())
 
     def pods(self, task: str) -> list[Object]:
         """Return the running pods of a task, such as `archive` or `follow`."""

@@ -176,16 +176,16 @@ def test_failover_of_a_superseded_site_does_not_claim_a_changed_destination() ->
     site = running()
     claim_as_west(site)
     assert_gives_way(site)
-    site.change_destination(other := deepcopy(site.bucket))
-    site.reconcile()
     site.fail_over("west")
-    reach(site, Reason.ARCHIVE_UNREACHABLE)
+    site.change_destination(other := deepcopy(site.bucket))
+    assert answer(site)[0] == DecisionState.REFUSED
+    assert site.status.archive.token is None
     assert other.objects == site.bucket.objects
 
 
 def test_handover_is_not_written_to_a_changed_destination() -> None:
     site, empty = running(), Bucket()
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     reach(site, Reason.HANDING_OVER)
     site.change_destination(empty)
     wait(site, 4)
@@ -238,7 +238,7 @@ def test_running_site_with_spec_standby_remains_a_site_without_its_ccfarchive(ha
     site.spec, site.archive = site.spec.model_copy(update={"standby": True}), None
     wait(site, 3)
     site.spec = site.spec.model_copy(update={"standby": has_standby})
-    wait(site, 1)
+    wait(site, 4)
     assert ("CCFArchive is missing" in site.status.message) == has_standby
     kill(site)
     reconcile_until(site, lambda: site.status.reason == Reason.ARCHIVE_UNREACHABLE or has_winner(site))
@@ -350,14 +350,14 @@ def test_known_loss_can_be_approved_if_the_copy_cannot_be_scheduled() -> None:
     reconcile_until(site, lambda: is_awaiting_members(site))
 
 
-def test_cluster_that_was_rolled_back_does_not_silently_recover_an_earlier_service() -> None:
+def test_cluster_that_was_rolled_back_offers_the_latest_archived_service() -> None:
     site = running()
     kill(site)
     site.archive_pods.clear()
     rolled_back = deepcopy(site, {id(site.bucket): site.bucket})
     assert_reopens(site)
     reach(rolled_back, Reason.APPROVAL_REQUIRED)
-    assert "The archive has a later service" in rolled_back.status.message
+    assert f"recover the ledger up to {head_of(site).tx_id}" in rolled_back.status.message
 
 
 # Switchover
@@ -366,8 +366,8 @@ def test_cluster_that_was_rolled_back_does_not_silently_recover_an_earlier_servi
 @pytest.mark.parametrize(("mode", "crashes"), [("Manual", False), ("Disabled", True)])
 def test_switchover_hands_over_the_commits_that_the_archiver_missed(mode: str, crashes: bool) -> None:
     site = running(mode=mode)
+    site.switch_over_unchecked("west")
     site.paused_tasks = {Task.ARCHIVE}
-    site.switch_over("west")
     site.write()
     for _ in range(40):
         if crashes:
@@ -398,7 +398,7 @@ def test_switchover_is_refused_before_any_node_stops(fault: str, why: str) -> No
     site.connection.is_down = fault == "outage"  # The archiver notices this only after the decision was applied.
     for record in site.status.nodes:
         record.own_vm = fault == "own VM"
-    site.switch_over("east" if fault == "own name" else "west")
+    site.switch_over_unchecked("east" if fault == "own name" else "west")
     wait(site, 3)
     state, message = answer(site)
     assert state == DecisionState.REFUSED
@@ -408,7 +408,7 @@ def test_switchover_is_refused_before_any_node_stops(fault: str, why: str) -> No
 
 def test_service_is_taken_back_after_a_handover_to_a_site_that_does_not_exist() -> None:
     site = running()
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     assert_gives_way(site, Reason.HANDED_OVER)
     site.fail_over(site.status.archive.active_site)
     assert answer(site)[0] == DecisionState.APPLIED
@@ -419,7 +419,7 @@ def test_service_is_taken_back_after_a_handover_to_a_site_that_does_not_exist() 
 
 def test_switchover_with_a_possible_loss_cannot_be_approved() -> None:
     site = running()
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     reconcile_until(site, lambda: not site.processes())
     for volume in list(site.cluster.claims)[:2]:
         site.lose_claim(volume)
@@ -431,7 +431,7 @@ def test_switchover_with_a_possible_loss_cannot_be_approved() -> None:
 
 def test_switchover_continues_after_an_outage() -> None:
     site = running()
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     reach(site, Reason.HANDING_OVER)
     site.connection.is_down = True
     reach(site, Reason.SWITCHOVER_BLOCKED)
@@ -445,7 +445,7 @@ def test_switchover_continues_after_an_outage() -> None:
 def test_archive_decides_the_race_between_an_abort_and_the_handover(first: Task) -> None:
     site = running(mode="Disabled")
     site.paused_tasks = {Task.HANDOVER}
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     reconcile_until(site, lambda: any(pod.task is Task.HANDOVER for pod in site.archive_pods.values()))
     site.paused_tasks = {Task.CLAIM, Task.HANDOVER} - {first}
     site.decide(Action.ABORT)

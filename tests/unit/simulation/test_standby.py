@@ -2,69 +2,34 @@
 
 from copy import deepcopy
 from dataclasses import replace
-from functools import cache
 from itertools import count
 
 import pytest
 
 from ccf_operator.api.decision import Action
-from ccf_operator.api.restore_status import RestoredBackup
 from ccf_operator.api.spec import Recovery, Restore, Storage
 from ccf_operator.contract.archive import Result, Task
-from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.spec_references import SpecReferences
 from ccf_operator.model.allowed_secrets import AllowedSecrets
-from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import archive_task_pod
 from unit.simulation.bucket_model import Bucket
 from unit.simulation.ccf_model import last_tx_id
 from unit.simulation.platform_events import use_secret
 from unit.simulation.site_history import Site, active_site
-
-
-def run(site, after=0):
-    site.pass_time(after)
-    for _ in range(3):
-        site.reconcile()
-    site.settle()
-    return site
-
-
-def change(site, **fields):
-    site.spec = site.spec.model_copy(update=fields)
-    site.generation += 1
-
-
-@cache
-def _sites(nodes):
-    east = active_site(nodes=1)
-    change(east, standby=True)
-    return east, run(Site(east.bucket, "west", nodes, standby=True))
-
-
-def sites(nodes=1):
-    return deepcopy(_sites(nodes))
-
-
-def health(site):
-    true = {one.type for one in site.status.conditions if one.status == "True"}
-    return site.status.phase, site.status.reason, *sorted(true & {"Ready", "Reconciling", "Stalled"})
-
-
-def assert_follows(site):
-    assert health(site) == ("Creating", "Following", "Ready")
-    assert not site.cluster.pods
-
-
-def assert_recovers(site, ledger):
-    site.run_to_completion(rounds=6)
-    assert health(site) == ("Running", "Running", "Ready"), site.status.message
-    assert site.leader().log[: len(ledger)] == ledger
-    assert site.status.history[0].tx_id == last_tx_id(ledger)
-    assert (site.role, site.status.promotion) == ("Active", None)
+from unit.simulation.site_steps import (
+    adopt_as_another_network,
+    assert_follows,
+    assert_recovers,
+    change,
+    fence,
+    health,
+    run,
+    sites,
+)
 
 
 def test_standby_is_healthy_and_keeps_its_status_while_the_archive_grows():
@@ -147,9 +112,11 @@ def test_unreachable_archive_is_reported_and_delays_a_failover():
     east, west = sites()
     west.connection.is_down = True
     assert health(run(west)) == ("Creating", "NotFollowing", "Stalled")
+    ledger = east.leader().log
+    fence(east)
     west.fail_over("east")
     assert (run(west, after=600).role, west.status.nodes) == ("Promoting", [])
-    assert_recovers(west, east.leader().log)
+    assert_recovers(west, ledger)
 
 
 def test_failed_claim_stalls_a_promotion_even_while_the_next_pod_starts():
@@ -167,7 +134,7 @@ def test_failed_claim_stalls_a_promotion_even_while_the_next_pod_starts():
 def test_no_site_is_ready_after_a_handover_to_a_site_that_does_not_exist():
     east, west = sites()
     ledger = list(east.leader().log)
-    east.switch_over("wset")
+    east.switch_over_unchecked("wset")
     for site in run(run(east)), run(west):
         assert health(site) == ("Creating", "AwaitingTakeover", "Reconciling")
         assert "--fenced-site wset" in site.status.next_step
@@ -233,7 +200,8 @@ def test_failover_does_not_approve_a_ledger_that_ends_before_the_announced_trans
     _, west = sites()
     west.fail_over("east")
     west.reconcile()
-    west.pass_time(1)
+    while not all(pod.ended for pod in west.archive_pods.values()):
+        west.pass_time(1)
     for volume in west.cluster.claims.values():
         volume.generations[0].entries.pop()
     west.paused_tasks = {Task.FOLLOW}
@@ -294,7 +262,11 @@ def test_failover_never_claims_another_archive_than_its_token_was_for(moment):
     west.heal()
     assert (run(west).role, west.decisions[0].state, other.objects) == ("Standby", "Refused", objects)
     west.change_destination(west.bucket)
-    run(west).fail_over(west.status.archive.active_site)
+    if moment == "after the claim":
+        assert run(west).status.reason == "ApprovalRequired"
+        west.decide(Action.APPROVE)
+    else:
+        run(west).fail_over("east")
     assert_recovers(west, east.leader().log)
 
 
@@ -373,22 +345,6 @@ def test_status_from_before_the_promotion_does_not_make_a_standby_again():
     assert run(west).status.reason == "VolumesFound"
 
 
-def adopt_as_another_network(site, source):
-    """Adopt the volumes as a deletion has left them, as a copy of the running network, or as a restored backup."""
-    while_running = {name: dict(one.annotations) for name, one in site.cluster.claims.items()}
-    site.delete_and_apply()
-    site.archive_pods.clear()
-    for name, volume in site.cluster.claims.items():
-        if source != "deletion":
-            volume.annotations = while_running[name]
-        if source == "backup":
-            annotation = read_annotation(volume.annotations[VOLUME_ANNOTATION])
-            annotation.backup, annotation.final = RestoredBackup(name="monday"), True
-            volume.annotations[VOLUME_ANNOTATION] = write_annotation(annotation)
-    run(site).decide(Action.ADOPT, token=site.status.orphaned_volumes.token)
-    return run(site)
-
-
 @pytest.mark.parametrize(("source", "role"), [("deletion", "Active"), ("copy", "Superseded"), ("backup", "Superseded")])
 def test_only_the_successor_of_a_deleted_network_gets_its_archive_without_a_failover(source, role):
     east = active_site(nodes=1)
@@ -410,3 +366,14 @@ def test_restored_network_without_a_site_opens_and_keeps_running_when_it_gets_on
         [archiver] = site.archive_pods.values()
         assert (archiver.order.site.name, archiver.report.result) == (name, "Failed")
         assert "spec.destination.prefix" in archiver.report.problem
+
+
+@pytest.mark.parametrize("account", [None, "archive"])
+def test_follower_without_access_is_replaced_only_to_renew_its_workload_identity(account):
+    _, west = sites()
+    west.archive.spec.destination.s3.service_account_name = account
+    [follower] = run(west).archive_pods.values()
+    west.paused_tasks = {Task.FOLLOW}
+    follower.report.failure = Failure.ACCESS_DENIED
+    assert follower in run(west).archive_pods.values()
+    assert (follower in run(west, after=601).archive_pods.values()) == (account is None)

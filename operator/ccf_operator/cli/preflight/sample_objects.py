@@ -137,7 +137,9 @@ def archive_samples(spec: CCFNetworkSpec, network: NetworkRef, image: str, store
         order = ArchiveOrder(
             location=where, network=network.name, namespace=network.namespace, site=site, volume=volume
         )
-        run = RunArchivePod(names.archive_pod(network.name, _UID, task, volume), task, order.model_dump_json(), "")
+        run = RunArchivePod(
+            names.archive_pod(network.name, _UID, task, volume), task, order.model_dump_json(), "", store
+        )
         yield Sample("pod.archive", backup_pods.archive_task_pod(spec, network, image, run, store, NetworkStatus()))
 
 

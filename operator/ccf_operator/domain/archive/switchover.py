@@ -15,7 +15,8 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.contract.archive import Result, Task
 from ccf_operator.domain.archive.acknowledgements import standby_obstacle
 from ccf_operator.domain.archive.claim import claim_hold
-from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, site_name
+from ccf_operator.domain.archive.leaving import location_to_close
+from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, has_moved, site_name
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import Kind
@@ -41,6 +42,8 @@ def switchover_obstacle(context: ReadOnlyContext, to_site: str) -> str | None:
         return f"This is site {to_site}. Name the site of the standby."
     if view_recorded_service(context).primary is None or status.prior_networks:
         return "A switchover requires a service that has a primary and no unresolved recovery."
+    if has_moved(context) or location_to_close(context) is not None:
+        return "The archive is being moved. Wait until its previous location is closed, which can take 15 minutes."
     for pod in own_pods(observation, Kind.ARCHIVER):
         report = observation.archive_reports.get(pod.name)
         if report is None or report.result is not Result.WORKING or report.problem or not pod.scanner.running:

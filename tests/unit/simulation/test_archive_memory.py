@@ -1,0 +1,211 @@
+"""The volumes and the archive decide the role of a site, whatever happens to its status and its manifests."""
+
+from dataclasses import replace
+
+import pytest
+
+from ccf_operator.api.decision import Action
+from ccf_operator.backup.archive.claiming import claim
+from ccf_operator.contract.archive import Result
+from ccf_operator.domain.effects import RememberArchive
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION
+from unit.backup.archive_logs import failover
+from unit.simulation.bucket_model import Bucket, Connection
+from unit.simulation.scenarios import is_awaiting_members, kill, reconcile_until
+from unit.simulation.site_history import active_site
+from unit.simulation.site_steps import (
+    adopt_as_another_network,
+    assert_follows,
+    assert_recovers,
+    assert_stays_down,
+    change,
+    commit,
+    fence,
+    health,
+    replaced,
+    run,
+    sites,
+)
+
+SERVING = ("Running", "Running", "Ready")
+
+
+def annotate(site, text):
+    for name, volume in site.cluster.claims.items():
+        site.cluster.annotate_claim(name, volume.uid, text, ARCHIVE_ANNOTATION)
+
+
+def move(*moved, to):
+    for site in moved:
+        site.change_destination(to)
+        run(run(site))
+
+
+@pytest.mark.parametrize("evidence", ["annotation", "unreadable annotation", "spec.standby"])
+def test_replaced_site_that_is_applied_before_its_ccfarchive_does_not_recover(evidence):
+    east, _ = replaced(standby=evidence == "spec.standby")
+    archive = east.archive
+    east.archive = None
+    east.delete_and_apply()
+    if evidence != "annotation":
+        annotate(east, None if evidence == "spec.standby" else "{")
+    run(east).decide(Action.ADOPT, token=east.status.orphaned_volumes.token)
+    assert_stays_down(east, "ArchiveUnreachable")
+    east.archive = archive
+    assert_stays_down(east, "Following" if east.spec.standby else "Superseded")
+
+
+def test_volume_with_the_memory_of_a_later_release_is_not_adopted():
+    east, _ = sites()
+    east.delete_and_apply()
+    annotate(east, '{"version": 2}')
+    run(east).decide(Action.ADOPT, token=east.status.orphaned_volumes.token)
+    assert "archive annotation version 2" in run(east).decisions[0].message
+
+
+def test_service_that_was_opened_without_a_claim_stops_when_it_finds_the_takeover():
+    east, _ = replaced()
+    archive = east.archive
+    east.archive = None
+    adopt_as_another_network(east, "copy").run_to_completion(rounds=5, decides=True)
+    assert east.leader() is not None
+    east.archive = archive
+    assert_follows(run(run(east)))
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+@pytest.mark.parametrize("content", ["nothing", "another archive"])
+def test_wrong_content_at_the_same_location_permits_no_recovery(content, is_released):
+    east, _ = replaced()
+    if is_released:
+        annotate(east, None)
+        east.status.archive.memory = None
+        east.archive = replace(east.archive, service=east.status.service.public_key)
+    east.bucket.objects = {} if content == "nothing" else active_site("north", 1).bucket.objects
+    assert_stays_down(east, "ArchiveUnreachable")
+
+
+def test_bucket_that_was_rolled_back_permits_no_recovery():
+    east, _ = sites()
+    before = dict(east.bucket.objects)
+    kill(east)
+    east.run_to_completion()
+    fence(run(east))
+    east.bucket.objects = before
+    assert_stays_down(east, "ArchiveUnreachable")
+
+
+@pytest.mark.parametrize("loss", ["status", "old status", "network"])
+def test_superseded_site_stays_so_without_its_status_and_its_bucket(loss):
+    east, _ = replaced(standby=False)
+    before = east.status
+    run(run(east)).bucket.objects.clear()
+    {"status": east.lose_status, "old status": lambda: east.restore_status(before), "network": east.delete_and_apply}[
+        loss
+    ]()
+    if (found := run(east).status.orphaned_volumes) is not None:
+        east.decide(Action.ADOPT, token=found.token)
+    assert_stays_down(east, "Superseded")
+
+
+def test_superseded_site_becomes_a_standby_only_after_its_volumes_are_marked():
+    east, _ = replaced()
+    east.refused = frozenset({RememberArchive})
+    assert_stays_down(east, "Superseded")
+    east.heal()
+    assert_follows(run(run(east, after=60)))
+
+
+def test_old_superseded_status_does_not_stop_the_service_after_failing_back():
+    east, west = replaced(standby=False)
+    before = run(run(east)).status
+    ledger = commit(west)
+    fence(west)
+    east.fail_over("west")
+    assert_recovers(east, ledger)
+    run(east).restore_status(before)
+    assert health(run(east)) == SERVING
+
+
+def test_site_that_an_earlier_release_promoted_keeps_serving_after_the_next_upgrade():
+    _, west = replaced()
+    annotate(west, west.status.archive.memory.model_copy(update={"active_site": "east"}).model_dump_json())
+    west.status.archive.memory = None
+    assert health(run(west)) == SERVING
+
+
+@pytest.mark.parametrize("is_copied", [False, True])
+def test_network_without_a_site_obeys_a_takeover(is_copied):
+    old = active_site(None, 1)
+    fence(old)
+    assert claim(failover(), Connection(old.bucket).open_log()).result is Result.DONE
+    assert_stays_down(adopt_as_another_network(old, "copy") if is_copied else old, "Superseded")
+
+
+def test_returning_site_recognises_its_archive_at_the_new_location():
+    east, west = replaced()
+    move(west, to=(new := Bucket()))
+    east.bucket.objects.clear()
+    move(east, to=new)
+    assert_follows(run(east))
+
+
+def test_reverted_move_neither_stops_the_service_nor_offers_a_failover():
+    east, west = sites()
+    move(east, west, to=Bucket())
+    ledger = commit(east)
+    fence(east)
+    run(west).fail_over("east")
+    assert_recovers(west, ledger)
+    run(west)
+    assert_follows(run(run(east)))
+    move(west, east, to=east.bucket)
+    assert health(west) == SERVING
+    assert (east.status.reason, east.status.archive.token) == ("NotFollowing", None)
+
+
+def test_standby_that_was_left_behind_cannot_take_over_until_the_archive_returns():
+    east, west = sites()
+    west.fail_over("east")
+    move(east, to=Bucket())
+    assert (run(west).decisions[0].state, west.status.archive.token) == ("Refused", None)
+    assert "has moved the archive" in west.status.message
+    move(east, to=east.bucket)
+    run(run(east, after=15))
+    assert_follows(run(west))
+
+
+def test_failover_at_a_location_that_was_not_closed_is_found_before_a_recovery():
+    east, west = sites()
+    east.connection.is_down = True
+    move(east, to=Bucket())
+    east.switch_over("west")
+    assert "being moved" in run(east).decisions[0].message
+    fence(east)
+    west.fail_over("east")
+    run(west)
+    assert_stays_down(east, "ArchiveUnreachable")
+    east.heal()
+    assert_stays_down(east, "NotFollowing")
+    assert east.status.archive.token is None
+
+
+@pytest.mark.parametrize("how", ["stopped", "moved without access", "copied"])
+def test_failover_warns_if_the_active_site_would_not_notice_it(how):
+    east, west = sites()
+    assert "fork" not in str(west.status.archive.possible_loss)
+    if how == "stopped":
+        change(east, standby=None)
+        east.archive = None
+        assert run(run(east)).status.archive is None
+        assert not any(ARCHIVE_ANNOTATION in volume.annotations for volume in east.cluster.claims.values())
+    elif how == "copied":
+        (copy := Bucket()).objects.update(east.bucket.objects)
+        move(west, to=copy)
+    else:
+        east.connection.is_down = True
+        move(east, to=Bucket())
+        run(east, after=901)
+    assert "fork" in str(run(west).status.archive.possible_loss)
+    kill(east)
+    reconcile_until(east, lambda: is_awaiting_members(east))

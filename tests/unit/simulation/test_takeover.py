@@ -1,0 +1,127 @@
+"""A takeover recovers the best ledger of the archive and the volumes, and only for a decision that still holds."""
+
+from dataclasses import replace
+
+import pytest
+
+from ccf_operator.api.decision import Action
+from ccf_operator.contract.archive import Task
+from unit.simulation.bucket_model import Connection, Upload
+from unit.simulation.scenarios import is_awaiting_members, reconcile_until
+from unit.simulation.site_steps import (
+    adopt_as_another_network,
+    assert_follows,
+    assert_recovers,
+    change,
+    commit,
+    fence,
+    replaced,
+    run,
+    sites,
+)
+
+with_and_without_standby = pytest.mark.parametrize("standby", [False, True])
+
+
+def assert_keeps(site, ledger):
+    site.run_to_completion(rounds=8, decides=True)
+    assert site.leader().log[: len(ledger)] == ledger
+
+
+@with_and_without_standby
+@pytest.mark.parametrize("unarchived", ["transactions", "service", "unobserved service"])
+def test_site_takes_back_what_it_never_archived(standby, unarchived):
+    east, west = sites()
+    change(east, standby=standby)
+    east.paused_tasks = {Task.ARCHIVE}
+    ledger = commit(east)
+    if unarchived != "transactions":
+        fence(east)
+        reconcile_until(east, lambda: is_awaiting_members(east))
+        east.accept()
+        east.pass_time(1)
+        east.submit_shares()
+        east.pass_time(1)
+        ledger = commit(east) if unarchived == "service" else list(east.processes()[0].process.log)
+    fence(east)
+    run(west).fail_over("east")
+    reconcile_until(west, lambda: is_awaiting_members(west))
+    volumes = set(run(run(east, after=60)).cluster.claims)
+    fence(west)
+    east.fail_over("west")
+    assert_keeps(east, ledger)
+    assert set(east.cluster.claims) == volumes
+
+
+@with_and_without_standby
+def test_volumes_of_a_restored_cluster_are_ranked_with_the_archive(standby):
+    east, _ = sites()
+    change(east, standby=standby)
+    east.paused_tasks = {Task.ARCHIVE}
+    ledger = commit(east)
+    run(adopt_as_another_network(east, "copy")).fail_over("east")
+    assert_keeps(east, ledger)
+
+
+@with_and_without_standby
+def test_failing_back_recovers_the_service_of_the_other_site(standby):
+    east, west = replaced(standby=standby)
+    ledger = commit(west)
+    fence(west)
+    run(run(east)).fail_over("west")
+    assert_recovers(east, ledger)
+
+
+def test_switchover_continues_if_the_standby_loses_its_status_after_the_claim():
+    east, west = sites()
+    ledger = commit(east)
+    east.switch_over("west")
+    run(run(east))
+    reconcile_until(west, lambda: Connection(west.bucket).open_log().refresh().ownership.owner.name == "west")
+    west.lose_status()
+    assert_recovers(west, ledger)
+
+
+@pytest.mark.parametrize(
+    ("hours", "returns", "state"), [(6, False, "Applied"), (12, False, "Refused"), (1, True, "Refused")]
+)
+def test_token_expires_with_age_and_when_the_silent_site_returns(hours, returns, state):
+    east, west = sites()
+    east.connection.is_down = True
+    run(west, after=300).fail_over("east")
+    prepared = west.decisions.pop()
+    east.connection.is_down = not returns
+    run(east, after=30).connection.is_down = True
+    run(west, after=hours * 3600).decisions.append(replace(prepared, created_at=west.now))
+    assert run(west).decisions[0].state == state
+
+
+@pytest.mark.parametrize("why", ["more than an hour old", "is not fenced"])
+def test_stuck_failover_expires(why):
+    east, west = sites()
+    west.connection.is_down = True
+    west.fail_over("east")
+    run(west)
+    run(east, after=120 if why == "is not fenced" else 3700)
+    west.heal()
+    assert_follows(run(west, after=15))
+    assert why in west.decisions[0].message
+    assert run(east).role == "Active"
+
+
+@pytest.mark.parametrize("is_written", [False, True])
+def test_log_decides_the_race_between_an_abort_and_the_claim(is_written):
+    east, west = sites()
+    fence(east)
+    west.connection.next_uploads = [Upload.DELAYED]
+    west.fail_over("east")
+    reconcile_until(west, lambda: west.bucket.delayed)
+    west.decide(Action.ABORT, token="promotion-other")
+    west.decide(Action.ABORT, token=west.status.archive.abort_token)
+    assert run(west).role == "Promoting"
+    if is_written:
+        west.bucket.deliver()
+    outcome = run(west, after=31).role, *(decision.state for decision in west.decisions)
+    assert outcome == (
+        ("Active", "Applied", "Refused", "Refused") if is_written else ("Standby", "Refused", "Refused", "Applied")
+    )

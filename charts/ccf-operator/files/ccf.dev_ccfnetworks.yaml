@@ -6046,6 +6046,9 @@ spec:
                             epoch:
                               description: Internal.
                               type: integer
+                            txID:
+                              description: Internal.
+                              type: string
                           required:
                           - location
                   settings:

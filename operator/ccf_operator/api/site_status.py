@@ -36,6 +36,7 @@ class OpenLocation(StatusModel):
 
     location: str = Field(description="Digest of the location.")
     epoch: int | None = Field(default=None, description="Epoch in which the site left it. Absent for a new location.")
+    tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="TxID that a new location must reach.")
 
 
 class ArchiveMemory(StatusModel):

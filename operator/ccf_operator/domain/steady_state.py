@@ -16,6 +16,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import ConsensusDetails
+from ccf_operator.domain.archive.standby import silent_since
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
@@ -71,6 +72,8 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if observation.are_services_stale or seconds_unready(context) is not None:
         return None
+    if _awaits_archive(context):
+        return None
     pods = {name for name, pod in observation.pods.items() if not (pod.scanner.running and kind_of(pod) in CONTINUOUS)}
     if status.is_standby and status.phase is Phase.CREATING:
         return None if pods else SteadyNetwork((), None)
@@ -120,6 +123,13 @@ class LastReconcile:
         if plan.effects != effects or plan.status.model_dump_json() != observation.status.model_dump_json():
             return False
         return steady_network(ReadOnlyContext(later, plan.status)) is not None
+
+
+def _awaits_archive(context: ReadOnlyContext) -> bool:
+    """Return whether a move or a silence is in progress. No notification shows its next stage."""
+    if (site := context.status.archive) is None:
+        return False
+    return bool(site.memory and site.memory.others) or (site.absence is None and silent_since(context) is not None)
 
 
 def _may_have_to_propose(context: ReadOnlyContext) -> bool:

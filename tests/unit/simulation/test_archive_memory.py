@@ -5,11 +5,13 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.decision import Action
+from ccf_operator.api.site_status import Promotion, SiteRole
 from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.contract.archive import Result
 from ccf_operator.domain.effects import RememberArchive
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION
 from unit.backup.archive_logs import failover
+from unit.simulation.archive_pods import ArchivePod
 from unit.simulation.bucket_model import Bucket, Connection
 from unit.simulation.scenarios import is_awaiting_members, kill, reconcile_until
 from unit.simulation.site_history import active_site
@@ -33,6 +35,14 @@ SERVING = ("Running", "Running", "Ready")
 def annotate(site, text):
     for name, volume in site.cluster.claims.items():
         site.cluster.annotate_claim(name, volume.uid, text, ARCHIVE_ANNOTATION)
+
+
+def upgrade(site):
+    """Leave only what release 0.3.0 records."""
+    annotate(site, None)
+    site.status.archive.memory = site.status.archive.settings = None
+    site.archive = replace(site.archive, service=site.status.service.public_key)
+    site.archive_pods.clear()
 
 
 def move(*moved, to):
@@ -78,9 +88,7 @@ def test_service_that_was_opened_without_a_claim_stops_when_it_finds_the_takeove
 def test_wrong_content_at_the_same_location_permits_no_recovery(content, is_released):
     east, _ = replaced()
     if is_released:
-        annotate(east, None)
-        east.status.archive.memory = None
-        east.archive = replace(east.archive, service=east.status.service.public_key)
+        upgrade(east)
     east.bucket.objects = {} if content == "nothing" else active_site("north", 1).bucket.objects
     assert_stays_down(east, "ArchiveUnreachable")
 
@@ -127,10 +135,13 @@ def test_old_superseded_status_does_not_stop_the_service_after_failing_back():
     assert health(run(east)) == SERVING
 
 
-def test_site_that_an_earlier_release_promoted_keeps_serving_after_the_next_upgrade():
+@pytest.mark.parametrize("still_archives", [False, True])
+def test_site_that_an_earlier_release_promoted_keeps_serving_after_the_next_upgrade(still_archives):
     _, west = replaced()
     annotate(west, west.status.archive.memory.model_copy(update={"active_site": "east"}).model_dump_json())
     west.status.archive.memory = None
+    if not still_archives:
+        west.archive = west.status.archive = None
     assert health(run(west)) == SERVING
 
 
@@ -186,6 +197,10 @@ def test_failover_at_a_location_that_was_not_closed_is_found_before_a_recovery()
     run(west)
     assert_stays_down(east, "ArchiveUnreachable")
     east.heal()
+    objects = east.bucket.objects
+    east.bucket.objects = {}
+    assert_stays_down(east, "ArchiveUnreachable")
+    east.bucket.objects = objects
     assert_stays_down(east, "NotFollowing")
     assert east.status.archive.token is None
 
@@ -194,6 +209,8 @@ def test_failover_at_a_location_that_was_not_closed_is_found_before_a_recovery()
 def test_failover_warns_if_the_active_site_would_not_notice_it(how):
     east, west = sites()
     assert "fork" not in str(west.status.archive.possible_loss)
+    west.fail_over("east")
+    unwarned = west.decisions.pop()
     if how == "stopped":
         change(east, standby=None)
         east.archive = None
@@ -207,5 +224,101 @@ def test_failover_warns_if_the_active_site_would_not_notice_it(how):
         move(east, to=Bucket())
         run(east, after=901)
     assert "fork" in str(run(west).status.archive.possible_loss)
+    west.decisions.append(unwarned)
+    assert "token" in run(west).decisions[0].message
     kill(east)
     reconcile_until(east, lambda: is_awaiting_members(east))
+
+
+def test_rolled_back_bucket_does_not_stop_an_upgraded_site():
+    east, west = replaced()
+    ledger = commit(west)
+    before = dict(east.bucket.objects)
+    fence(west)
+    run(run(east)).fail_over("west")
+    assert_recovers(east, ledger)
+    run(east)
+    upgrade(east)
+    assert run(run(east)).status.archive.memory.epoch >= 2
+    east.bucket.objects = before
+    assert health(run(run(east, after=120))) == SERVING
+
+
+def test_site_that_an_earlier_release_superseded_stays_so():
+    east, _ = replaced(standby=False)
+    old = east.status.archive.memory.model_dump_json()
+    assert run(run(east)).role == "Superseded"
+    annotate(east, old)
+    east.status.archive.memory = None
+    east.bucket.objects.clear()
+    assert run(east).role == "Superseded", east.status.message
+
+
+def test_volumes_without_a_memory_accept_a_corrected_destination():
+    east, _ = sites()
+    east.delete_and_apply()
+    annotate(east, None)
+    east.change_destination(Bucket())
+    east.connections[-1].is_down = True
+    run(east).decide(Action.ADOPT, token=east.status.orphaned_volumes.token)
+    run(run(east))
+    move(east, to=east.bucket)
+    assert is_awaiting_members(run(east, after=60)), east.status.message
+
+
+def test_location_stays_open_until_the_new_one_has_caught_up(monkeypatch):
+    east, west = sites()
+    (copy := Bucket()).objects.update(east.bucket.objects)
+    commit(east)
+    run(west)
+    monkeypatch.setattr(ArchivePod, "_ship", lambda *_: None)  # The backlog is still being uploaded.
+    move(east, to=copy)
+    fence(east)
+    assert run(west).status.archive.token is not None
+
+
+def test_claim_on_an_ancestor_at_another_location_stops_no_service():
+    east, west = sites()
+    ledger = commit(east)
+    east.connection.is_down = True
+    move(east, to=(new := Bucket()))
+    run(east, after=901)
+    fence(east)
+    reconcile_until(east, lambda: is_awaiting_members(east))
+    fence(east)
+    run(west).fail_over("east")
+    assert_recovers(west, ledger)
+    commit(west)
+    move(west, to=new)
+    assert health(west) == SERVING, west.status.message
+
+
+def test_standby_takes_over_after_archiving_has_stopped_and_resumed_elsewhere():
+    east, west = sites()
+    for _ in range(2):
+        kill(east)
+        east.run_to_completion()
+    run(west)
+    archive = east.archive
+    east.archive = None
+    change(east, standby=None)
+    assert run(run(east)).status.archive is None
+    east.archive = archive
+    move(east, west, to=Bucket())
+    ledger = commit(east)
+    fence(east)
+    west.fail_over("east")
+    assert_recovers(west, ledger)
+
+
+def test_failover_of_a_superseded_site_continues_after_an_upgrade():
+    east, west = replaced(standby=False)
+    ledger = commit(west)
+    fence(west)
+    upgrade(run(run(east)))
+    site = east.status.archive
+    site.promotion = Promotion(decision="back", from_site="west", fenced_epoch=site.epoch)
+    site.role = SiteRole.ACTIVE
+    site.active_site = "east"
+    east.run_to_completion(rounds=6, decides=True)
+    assert_recovers(east, ledger)

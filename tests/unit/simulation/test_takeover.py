@@ -88,7 +88,7 @@ def test_switchover_continues_if_the_standby_loses_its_status_after_the_claim():
 def test_token_expires_with_age_and_when_the_silent_site_returns(hours, returns, state):
     east, west = sites()
     east.connection.is_down = True
-    run(west, after=300).fail_over("east")
+    run(west, after=1000).fail_over("east")
     prepared = west.decisions.pop()
     east.connection.is_down = not returns
     run(east, after=30).connection.is_down = True

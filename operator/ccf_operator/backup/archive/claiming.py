@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
@@ -42,14 +40,19 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
 
 
 def _close(order: ArchiveOrder, log: ArchiveLog) -> None:
-    """Close a location that the site has left. Raises Superseded if another site has taken over there."""
-    if (head := log.refresh()) is None:
-        return
-    if rules.is_owner(head, order):
+    """Close a location that the site has left. Raises Refused if another site has taken over there, or may have."""
+    head = log.refresh()
+    if head is not None and rules.is_owner(head, order):
         log.settle(order, Claim(service=order.service))
-    elif head.owners & {order.site.uid, *order.former_uids}:
-        with suppress(rules.WrongArchive):
-            rules.check_owner(head, order)
+        return
+    try:
+        rules.check_known(head, order)
+    except rules.WrongArchive:
+        if order.known.has_archived:
+            raise
+        return  # The site never wrote to this location.
+    if head is not None and head.owners & {order.site.uid, *order.former_uids}:
+        rules.check_owner(head, order)
 
 
 def describe_error(error: Exception, head: Head | None = None) -> ArchiveReport:

@@ -12,6 +12,10 @@ _UNRELATED = (
     "The archive belongs to another network, such as one that this network was restored from. To start a new archive, "
     "set spec.destination.prefix of the CCFArchive to an unused prefix."
 )
+_FOREIGN = (
+    "The location has another archive than the one that this site has written. Correct spec.destination of the "
+    "CCFArchive. To follow that archive as a standby instead, recreate the CCFNetwork and ignore its volumes."
+)
 _OLDER = (
     "The location has an older state of this network's archive. Set spec.destination of the CCFArchive to the location "
     "that was used last. A running service can also move to an unused prefix."
@@ -55,12 +59,12 @@ def check_known(head: Head | None, order: ArchiveOrder) -> None:
             raise WrongArchive("The location is empty, but this site has archived before.")
     elif known.owners and head.owners.isdisjoint(known.owners):
         if known.has_archived:
-            raise WrongArchive(_UNRELATED)
+            raise WrongArchive(_FOREIGN)
     else:
         found = head.ownership
         # The epoch starts again if the followed site stops archiving and resumes elsewhere.
         has_earlier_owner = found.open_epoch < known.epoch and found.active_site != known.active_site
-        has_ancestor = head.recovery_count < known.recovery_count and not found.awaits_service
+        has_ancestor = head.recovery_count < known.recovery_count and bool(known.owners or not found.awaits_service)
         if has_earlier_owner or (has_ancestor and not is_owner(head, order)):
             raise WrongArchive(_OLDER)
 

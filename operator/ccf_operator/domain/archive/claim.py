@@ -200,7 +200,7 @@ def describe_takeover(site: SiteStatus) -> str:
     if site.handed_over:
         end = f" up to {site.tx_id}" if site.tx_id is not None else ""
         return f"The service was handed over to site {site.active_site} with all transactions{end}."
-    if site.promotion is not None:
+    if site.promotion is not None and site.promotion.decision is None:
         return "The archive has a later service than these volumes, so the operator recovers that service instead."
     owner = f"Site {site.active_site}" if site.active_site not in (None, site.site) else "Another CCFNetwork"
     return f"{owner} owns the archive, so running the service here would fork its ledger."

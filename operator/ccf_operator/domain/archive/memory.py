@@ -50,11 +50,27 @@ def memory_of_volumes(context: ReadOnlyContext) -> ArchiveMemory | None:
 def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
     """Return the memory for a status that has none, such as one from release 0.3.0."""
     memory, archive = ArchiveMemory(location=site.location), context.observation.archive
+    attempt = context.status.attempt
     if site.role is SiteRole.SUPERSEDED:
         memory.active_site, memory.epoch = site.active_site or "unnamed", site.epoch or 0
+    elif site.promotion is not None and site.promotion.claimed_at is None and not (attempt and attempt.winner):
+        # That release called a superseded site active as soon as its failover began.
+        memory.active_site, memory.epoch = site.promotion.from_site, site.epoch or 0
     elif site.role is SiteRole.ACTIVE and site.location is not None and archive is not None and archive.service:
         memory.owners, memory.owned_service = [context.uid], archive.service
     return memory
+
+
+def after_rollback(context: ReadOnlyContext, stored: ArchiveMemory) -> ArchiveMemory:
+    """Merge the PVCs' memory with a status that has none. Release 0.3.0 changes roles without updating the PVCs.
+
+    Either can be the older one. A site with running nodes therefore counts as active until it has read the archive.
+    """
+    site, is_running = context.status.archive, any(map(context.answers, context.status.live_nodes()))
+    if site is not None and not context.status.is_standby:
+        shown = first_memory(context, site)
+        stored = revised(context, stored, active_site=shown.active_site, location=shown.location or stored.location)
+    return revised(context, stored, active_site=None) if is_running else stored
 
 
 def revised(context: ReadOnlyContext, memory: ArchiveMemory, **changes: Any) -> ArchiveMemory:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
 from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.site_status import ArchiveMemory
@@ -19,7 +19,7 @@ from ccf_operator.domain.effects import Effect, RunArchivePod
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, own_pod
 from ccf_operator.domain.helper_pods.outcome import classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, kind_of
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.store_location import location
 from ccf_operator.model import names
 from ccf_operator.model.digests import digest
@@ -51,7 +51,7 @@ class ArchivePod:
 def archive_pod(
     context: ReadOnlyContext,
     task: Task,
-    archive: CCFArchiveSpec | None = None,
+    former: CCFArchiveSpec | None = None,
     *,
     only_reads: bool = False,
     **fields: Any,
@@ -60,14 +60,10 @@ def archive_pod(
 
     A pod with a `node` runs alongside that node. A pod that ends as Done or Superseded stays until its order changes.
     Any other pod is retried, and is also replaced when its settings or the operator's image change. A claim pod
-    that `only_reads` gets no site name, so it checks the owner without claiming. `archive` replaces the CCFArchive.
+    that `only_reads` gets no site name, so it checks the owner without claiming. `former` replaces the CCFArchive.
     """
     observation = context.observation
-    if archive is None:
-        assert observation.archive is not None, "the network must have an archive"
-        archive = observation.archive.spec
-    place = location(archive.destination, names.NetworkRef(context.name, context.namespace, context.uid))
-    where = _digest_of(place)
+    archive, place, where, settings = _settings(observation, former) if former else context.compute_once(_settings)
     order = ArchiveOrder(
         location=place,
         network=context.name,
@@ -79,9 +75,11 @@ def archive_pod(
     )
     name = names.archive_pod(context.name, context.uid, task, order.volume)
     text = order.model_dump_json(by_alias=True, exclude_defaults=True)
-    settings = [one.model_dump(mode="json") for one in (archive, context.spec.pods, *context.spec.image_pull_secrets)]
-    order.known = _known_archive(context, order.site, where)  # What a site learns from a pod must not replace that pod.
-    inputs = f"{digest(text)}-{digest([observation.stage_image, settings])}@{where}"
+    order.known = _known_archive(
+        context, order.site, where
+    )  # What a site learns from a pod must not discard its result.
+    stable = f"{digest(text)}-{settings}"
+    inputs = f"{stable}-{order.known.epoch}@{where}"
     create = RunArchivePod(
         name, task, order.model_dump_json(by_alias=True, exclude_defaults=True), inputs, archive.destination
     )
@@ -93,8 +91,28 @@ def archive_pod(
     keep = final is not None and final.result in (Result.DONE, Result.SUPERSEDED)
     latest = final or observation.archive_reports.get(name)
     is_denied = place.workload_identity and latest is not None and latest.failure is Failure.ACCESS_DENIED
-    is_outdated = pod.spec_digest != create.digest or (is_denied and context.now - pod.created_at > IDENTITY_RETRY)
+    needs_epoch = task is Task.ARCHIVE or (latest is not None and latest.result is Result.WRONG_ARCHIVE)
+    is_outdated = not (pod.spec_digest or "").startswith(inputs if needs_epoch else stable)
+    is_outdated |= is_denied and context.now - pod.created_at > IDENTITY_RETRY
     return ArchivePod(WantedPod(name, create, keep=keep, outdated=is_outdated and not keep), pod, final, latest)
+
+
+class _Settings(NamedTuple):
+    archive: CCFArchiveSpec
+    location: Location
+    location_digest: str
+    pod_digest: str
+
+
+def _settings(observation: Observation, archive: CCFArchiveSpec | None = None) -> _Settings:
+    if archive is None:
+        assert observation.archive is not None, "the network must have an archive"
+        archive = observation.archive.spec
+    spec = observation.spec
+    found = location(archive.destination, names.NetworkRef(observation.name, observation.namespace, observation.uid))
+    where = digest([found.provider, found.endpoint, found.storage_account, found.bucket, found.prefix])
+    inputs = [model.model_dump_json() for model in (archive, spec.pods, *spec.image_pull_secrets)]
+    return _Settings(archive, found, where, digest([observation.stage_image, inputs]))
 
 
 def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArchive:
@@ -108,7 +126,7 @@ def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArc
         epoch=memory.epoch if left_in is None else left_in,
         recovery_count=0 if is_familiar else max(memory.recovery_count, status.service.recovery_count),
         active_site=memory.active_site,
-        has_archived=memory.owned_service is not None,
+        has_archived=memory.owned_service is not None and (is_familiar or site.departure is None),
     )
 
 
@@ -144,15 +162,7 @@ def site_name(context: ReadOnlyContext) -> str | None:
 
 def location_digest(context: ReadOnlyContext) -> str | None:
     """Identify the archive that the CCFArchive points to. Credentials and other access settings do not count."""
-    if (archive := context.observation.archive) is None:
-        return None
-    return _digest_of(
-        location(archive.spec.destination, names.NetworkRef(context.name, context.namespace, context.uid))
-    )
-
-
-def _digest_of(found: Location) -> str:
-    return digest([found.provider, found.endpoint, found.storage_account, found.bucket, found.prefix])
+    return context.compute_once(_settings).location_digest if context.observation.archive is not None else None
 
 
 def is_open_location(context: ReadOnlyContext) -> bool:

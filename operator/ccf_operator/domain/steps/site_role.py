@@ -10,7 +10,14 @@ from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.domain.archive.archiver import attempt_above_claims
 from ccf_operator.domain.archive.claim import describe_takeover, find_takeover, proof_of_ownership
 from ccf_operator.domain.archive.leaving import CLOSING_DEADLINE, closing_pod, location_to_close
-from ccf_operator.domain.archive.memory import first_memory, identity_in, memory_changes, memory_of_volumes, revised
+from ccf_operator.domain.archive.memory import (
+    after_rollback,
+    first_memory,
+    identity_in,
+    memory_changes,
+    memory_of_volumes,
+    revised,
+)
 from ccf_operator.domain.archive.pods import location_digest, site_name
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.pending_events import Event
@@ -36,10 +43,9 @@ def recall_role(draft: Draft) -> None:
         return
     stored = memory_of_volumes(draft)
     if stored is not None and (site is None or site.memory is None or stored.revision > site.memory.revision):
-        if site is not None and site.memory is None and site.role is SiteRole.ACTIVE:
-            # Release 0.3.0 may have taken over after a rollback, without updating the PVCs. The archive decides.
-            stored = revised(draft, stored, active_site=None, location=site.location or stored.location)
-        elif site is None or not status.is_standby:
+        if site is None or site.memory is None:
+            stored = after_rollback(draft, stored)
+        if site is None or not (site.memory is None or status.is_standby):
             site = status.archive = SiteStatus(role=SiteRole.ACTIVE, settings=site.settings if site else None)
         site.memory = stored.model_copy(deep=True)
     if site is None or status.is_standby:
@@ -90,11 +96,13 @@ def _track_destination(draft: Draft, site: SiteStatus, *, is_serving: bool) -> N
     assert here is not None
     assert archive is not None
     site.settings = (site.settings or {}) | {here: archive.spec.model_dump_json(by_alias=True, exclude_defaults=True)}
-    if memory.location is None:
+    if memory.location is None or (draft.status.adopted is not None and not memory.owners):
         remember(draft, site, location=here)
     elif is_serving and here not in memory.locations:
-        remember(draft, site, others=[*memory.others, OpenLocation(location=here)])
-    if (report := proof_of_ownership(draft)) is not None:
+        mark = draft.status.high_water_mark
+        remember(draft, site, others=[*memory.others, OpenLocation(location=here, txID=mark.tx_id if mark else None)])
+    goal = next((it.tx_id for it in remember(draft, site).others if it.location == here), None)
+    if (report := proof_of_ownership(draft)) is not None and not (goal and report.tx_id and report.tx_id < goal):
         if remember(draft, site).location != here:
             _leave_location(draft, site)
         remember(draft, site, location=here, owned_service=report.service, **identity_in(report))

@@ -166,18 +166,19 @@ class StoreClient:
         with translate_errors(what):
             return self._get(path, {"version": version} if version is not None else {})
 
-    def probe(self, path: str) -> None:
-        """Check that an object can be read, without a download. Raises FileNotFoundError or Archived.
+    def probe(self, path: str, size: int = 1) -> bytes:
+        """Check that an object can be read, and return up to `size` of its bytes. Raises FileNotFoundError or Archived.
 
         A HEAD request would succeed for an archived object, and its errors have no code.
         """
         with translate_errors(path):
             try:
-                self._get(path, {"range": (0, 1)}).bytes()
+                return bytes(self._get(path, {"range": (0, size)}).bytes())
             except GenericError as error:
                 # The server ignores ranges, or the object is empty.
                 if not re.search("non-partial response|status code: 416|Invalid range|Wanted range", str(error)):
                     raise
+        return b""
 
     def _get(self, path: str, options: GetOptions) -> GetResult:
         try:

@@ -140,6 +140,7 @@ def test_failover_reports_the_final_end_despite_an_unanswered_upload(east, west,
     report = claim(failover(), west)
     bucket.deliver()
     assert seqnos(connection.open_log())[-1] == report.tx_id.seqno == (5 if fault is Upload.DELAYED else 6)
+    bucket.now += timedelta(seconds=1)  # At the same instant, the repeated record would equal the stored one.
     with pytest.raises(Moved):
         ship(east)
     with pytest.raises(Superseded):

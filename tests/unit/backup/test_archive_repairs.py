@@ -3,6 +3,7 @@
 import os
 import shutil
 from dataclasses import replace
+from unittest.mock import Mock, call
 
 import pytest
 
@@ -10,6 +11,7 @@ from ccf_operator.backup.archive import damage, live_ledger, rules
 from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL
 from ccf_operator.backup.archive.auditing import AUDIT_INTERVAL
 from ccf_operator.backup.archive.claiming import claim
+from ccf_operator.backup.archive.indexing import Indexer
 from ccf_operator.backup.archive.log import ArchiveLog, record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged
 from ccf_operator.backup.archive.restoring import restore_archive
@@ -164,12 +166,64 @@ def test_claim_with_the_number_of_a_lost_record_stops_the_archiver(rig):
         rig.step(OWNER_CHECK_INTERVAL)
 
 
-def test_claim_that_later_segments_have_passed_is_not_repaired(rig):
-    stored(rig, "newest").unlink()
+@pytest.mark.parametrize("transactions", [1, 300], ids=["small record", "large record"])
+@pytest.mark.parametrize("pause", [2, 12], ids=["segment", "index"])
+def test_busy_archiver_does_not_pass_a_claim_with_the_number_of_a_lost_record(rig, transactions, pause):
+    rig.step(OWNER_CHECK_INTERVAL)
+    chunk(rig.service)
+    rig.step()
+    chunk(rig.service, transactions)
+    rig.step()
+    number = rig.archiver.log.head.number
+    (rig.root / "bucket" / record_path(number)).unlink()
     fail_over(rig)
+    rig.write()
+    assert rig.step(pause) == []
+    with pytest.raises(rules.Superseded):
+        rig.step(0)
+
+
+def test_busy_archiver_fills_an_emptied_location_immediately(rig):
+    shutil.rmtree(rig.root / "bucket/archive")
+    rig.write()
+    rig.step()
+    rig.step()
+    assert restored(rig) == rig.end
+
+
+def test_slow_verification_does_not_start_again_while_the_newest_record_awaits_its_repair(rig, monkeypatch):
+    add = Indexer.add
+
+    def add_slowly(indexer, file):
+        rig.now += OWNER_CHECK_INTERVAL
+        add(indexer, file)
+
+    monkeypatch.setattr(Indexer, "add", add_slowly)
+    flip_bit(stored(rig, "newest"), 100)
+    chunk(rig.service)
+    for _ in range(4):
+        rig.step()
+    assert rig.archiver.report().tx_id == rig.end == restored(rig)
+
+
+def test_repair_does_not_list_the_deleted_records(rig, monkeypatch):
+    flip_bit(stored(rig, "segment"), 100)
+    rig.step(AUDIT_INTERVAL)
+    monkeypatch.setattr(rig.client, "pages", pages := Mock(wraps=rig.client.pages))
+    assert "archive" in rig.step()
+    assert call("archive", after=record_path(0)) not in pages.mock_calls
+
+
+def test_claim_that_a_released_archiver_has_passed_is_not_repaired(rig):
     for _ in range(2):
         rig.write()
         rig.step()
+    later = {record_path(number): (rig.root / "bucket" / record_path(number)).read_bytes() for number in (7, 8)}
+    for path in (record_path(6), *later):
+        rig.client.delete(path)
+    fail_over(rig)
+    for path, content in later.items():
+        rig.client.put(path, content)
     with pytest.raises(ArchiveDamaged, match="Site west"):
         audit(rig)
     assert rig.client.written == []

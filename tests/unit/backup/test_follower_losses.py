@@ -7,6 +7,7 @@ import os
 import shutil
 import threading
 from contextlib import suppress
+from unittest.mock import Mock
 
 import pytest
 
@@ -19,6 +20,7 @@ from ccf_operator.ccf.ledger.unfinished import clean_copy
 from ccf_operator.contract.archive import Result
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.checkpoint_file import read_verified
+from ccf_operator.stage.scan import scan_volume
 from unit.backup.copies import chunk, written_on
 from unit.backup.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
 from unit.stage.volumes import fingerprints, flip_bit, names, with_snapshots
@@ -155,6 +157,14 @@ def test_follower_continues_with_a_new_log_that_reuses_its_numbers(archive, serv
     assert entries_of(archive.standby) == entries_of(archive.source)
 
 
+def test_scan_for_an_adoption_finds_the_entries_that_only_the_follower_has(archive, service, follower):
+    (archive.bucket / record_path(4)).unlink()
+    assert archive.follower().step().result is Result.DAMAGED
+    found = scan_volume(archive.standby).annotation
+    assert (found.service_key, found.lineage, found.network_uid) == (service.service_key, [0], WEST.site.uid)
+    assert entries_of(archive.standby) == entries_of(archive.source)
+
+
 def test_follower_does_not_rewind_entries_that_no_branch_of_the_archive_has(archive, service, follower):
     before = entries_of(archive.standby)
     empty(archive)
@@ -208,6 +218,16 @@ def test_open_chunk_that_is_corrupted_before_it_closes_is_written_again(archive,
     assert "corrupted" in follower.step().error
     assert follower.step().error is None
     assert entries_of(archive.standby) == entries_of(archive.source)
+
+
+def test_idle_follower_does_not_download_a_large_record_again(archive, service, follower, monkeypatch):
+    chunk(service, 300)
+    archive.segment()
+    follower.step()
+    monkeypatch.setattr(archive.store.client, "get", get := Mock(wraps=archive.store.client.get))
+    archive.now += 60
+    assert follower.step().error is None
+    get.assert_not_called()
 
 
 def test_segments_are_requested_concurrently(archive, service, monkeypatch):

@@ -183,7 +183,7 @@ class ArchivePod:
 
     def _archive(self) -> ArchiveReport:
         is_due = self._checked_at is None or (self.ticked_at - self._checked_at).total_seconds() >= OWNER_CHECK_INTERVAL
-        self._refresh_writer(is_due)
+        self._refresh_writer()
         rules.check_writer(self.log.head, self.order)
         node = self.cluster.ccf.processes.get(self.order.node or "")
         ledger = node.log[: node.commit] if node is not None and node.runs else []
@@ -198,11 +198,11 @@ class ArchivePod:
         self.log.compact()
         return rules.describe(self.log.head)
 
-    def _refresh_writer(self, rereads_newest: bool) -> None:
+    def _refresh_writer(self) -> None:
         """Read the archive's state, and open the log again if its newest record is lost."""
         with suppress(ArchiveDamaged):
-            head = self.log.refresh()
-            if head is None or not rereads_newest or self.log.readable(head.number) == self.log.newest:
+            self.log.refresh()
+            if not self.log.has_lost_head():
                 return
         log = self.connection.open_log()
         log.resume(self.log.newest)
@@ -254,8 +254,7 @@ class ArchivePod:
         try:
             return self.log.refresh()
         except ArchiveDamaged:
-            if not self.log.forget_lost_head():
-                raise
+            self.log.forget_lost_head()
             return self.log.refresh()
 
     def _follow(self) -> ArchiveReport:

@@ -97,8 +97,8 @@ class Connection(StoreClient):
             raise FileNotFoundError(path)
         return SimpleNamespace(meta={"size": len(content)}, bytes=lambda: content)
 
-    def probe(self, path: str) -> None:
-        self.get(path, path)
+    def probe(self, path: str, size: int = 1) -> bytes:
+        return self.get(path, path).bytes()[:size]
 
     def put(self, path: str, content: bytes, exclusive: bool = False) -> None:
         self.send("PUT", path)

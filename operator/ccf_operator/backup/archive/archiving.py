@@ -38,8 +38,6 @@ _GRACE = 2.0
 _MAX_PAUSE = 5.0
 _STUCK_AFTER = 60.0
 """Seconds of one kind of failure after which the archiver reopens the storage and the volume, or exits."""
-_MAX_REREAD = 1 << 16
-"""The size up to which each check of the owner also reads the newest record again."""
 _RACES = (NotWritten, Moved, FileNotFoundError)
 
 
@@ -109,7 +107,7 @@ class Archiver:
                 self._say("retrying", why=str(error))
                 self._failing_since = self._clock()
             self._error, self._is_current = error, False
-            if isinstance(error, StoreFailed):
+            if isinstance(error, StoreFailed | Moved):
                 self._checked_at = -inf
             late = self._clock() - self._current_at - self._order.interval
             return min(max(0.1, late / 4), _MAX_PAUSE)
@@ -154,7 +152,7 @@ class Archiver:
 
     def _check_owner(self) -> None:
         if self._clock() - self._checked_at >= OWNER_CHECK_INTERVAL:
-            if self._shipper is not None and not self._is_newest_intact():
+            if self._shipper is not None and not self._is_newest_intact(self._shipper):
                 self._open(self.log.newest)
             if self._shipper is None:
                 self.log.resume(self._known)
@@ -163,15 +161,10 @@ class Archiver:
         if self._order.site.name is not None:
             self.log.require_conditional_writes()
 
-    def _is_newest_intact(self) -> bool:
-        """Refresh the log. If its newest record was lost, another site's claim can have the same number."""
+    def _is_newest_intact(self, shipper: Shipper) -> bool:
         with suppress(ArchiveDamaged):
             self.log.refresh()
-            newest = self.log.newest
-            if newest is None or len(newest.body) > _MAX_REREAD:
-                return True
-            stored = self.log.readable(newest.head.number)
-            return stored is not None and stored.head.digest == newest.head.digest
+            return not shipper.has_lost_head()
         return False
 
     def _start(self, name: str, work: Callable[[], None]) -> None:

@@ -51,10 +51,7 @@ def damaged_records(log: ArchiveLog, head: Head, numbers: Iterable[int]) -> list
 
 
 def require_no_rival(log: ArchiveLog, head: Head) -> None:
-    """Raise ArchiveDamaged if a repair would hide a record of another site that has taken over.
-
-    That site may have claimed the number of a lost record, or started again in an emptied location.
-    """
+    """Raise ArchiveDamaged if a repair would hide another site's claim, which has the number of a lost record."""
 
     def check(number: int) -> None:
         if (record := log.readable(number)) is not None and _is_rival(record.head, head):
@@ -63,8 +60,7 @@ def require_no_rival(log: ArchiveLog, head: Head) -> None:
                 "repaired. Check whether that site has taken over the service."
             )
 
-    listed = {number for number in log.listed(1) if number <= head.number}  # A later record stops the next append.
-    map_in_parallel(check, (number for number in listed if number in needed_records(head) or number + 1 not in listed))
+    map_in_parallel(check, needed_records(head))
 
 
 def _is_rival(other: Head, own: Head) -> bool:

@@ -117,16 +117,12 @@ class Follower:
 
     def _refresh(self) -> Head | None:
         """Read the archive's state, even if its log has started again."""
-        try:
-            head = self._log.refresh()
-        except ArchiveDamaged:
-            if not self._log.forget_lost_head():
-                raise
-            return self._log.refresh()
         if self._clock() - self._head_checked_at < _HEAD_CHECK_SECONDS:
-            return head
+            with suppress(ArchiveDamaged):
+                return self._log.refresh()
+        self._log.forget_lost_head()
         self._head_checked_at = self._clock()
-        return self._log.refresh() if self._log.forget_lost_head() else head
+        return self._log.refresh()
 
     def _catch_up(self) -> Head | None:
         self._replica.resume()

@@ -5,7 +5,7 @@ Compaction frees old numbers, so a slow writer can create a record that is not p
 - The newest record is never deleted. A record is therefore genuine if a later listing shows no higher number. Claims
   and handovers always get this check, so ownership depends on no clock.
 - A record is deleted no sooner than `DELETION_DELAY` after it became obsolete. Ledger data therefore needs no check for
-  `LISTING_LIFETIME` after a listing, and most segments cost one request.
+  `LISTING_LIFETIME` after a listing, and most segments cost no listing.
 """
 
 from __future__ import annotations
@@ -45,6 +45,8 @@ _HINT_STEP = 100
 """The number of deleted records after which the hint for listings is written again."""
 _PREFETCH_BYTES = 4 << 20
 """Larger records are read one at a time, which limits the memory of concurrent reads."""
+_MAX_REREAD = 16 << 10
+"""A check of a larger newest record reads only its digest."""
 RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
 
 
@@ -80,7 +82,7 @@ class ArchiveLog:
         self.watched: tuple[datetime, datetime] | None = None
         """When a claim began to watch the owner's heartbeat, and the confirmation that it found then."""
         self.has_created_archive = False
-        self._newest: Record | None = None
+        self.newest: Record | None = None
         self._listed_at = -inf
         self._is_conditional = False
         self._to_compact: deque[tuple[float, Head]] = deque()
@@ -94,12 +96,7 @@ class ArchiveLog:
     @property
     def head(self) -> Head | None:
         """The state after the newest known record, or None if there is none."""
-        return self._newest.head if self._newest is not None else None
-
-    @property
-    def newest(self) -> Record | None:
-        """The newest known record."""
-        return self._newest
+        return self.newest.head if self.newest is not None else None
 
     @property
     def _number(self) -> int:
@@ -110,8 +107,8 @@ class ArchiveLog:
 
     def refresh(self) -> Head | None:
         """Read the current state, or None if the archive is empty. This costs one request if nothing has changed."""
-        if not (self._newest is not None and self._poll()):
-            self._find_newest(self._newest)
+        if not (self.newest is not None and self._poll()):
+            self._find_newest(self.newest)
         return self.head
 
     def resume(self, known: Record | None) -> None:
@@ -120,7 +117,7 @@ class ArchiveLog:
         Any other newest record could be a claim, so it must be readable. The record before it need not be.
         """
         try:
-            self._find_newest(self._newest)
+            self._find_newest(self.newest)
         except (ArchiveDamaged, Archived):
             number = self._last_number(0)
             record = self.readable(number) or known
@@ -132,7 +129,7 @@ class ArchiveLog:
             is_site = known.head.ownership.owner.name is not None
             with suppress(FileExistsError):
                 self._client.create(record_path(known.head.number), records.dump(known)[1], atomic=is_site)
-            self._find_newest(self._newest)
+            self._find_newest(self.newest)
 
     def readable(self, number: int, limit: float = inf) -> Record | None:
         """Return a stored record, or None if it is unreadable or exceeds `limit` bytes. This is thread-safe."""
@@ -144,12 +141,21 @@ class ArchiveLog:
         """Return the numbers of the stored records from `first`. This is thread-safe."""
         return set(self._numbers(first))
 
-    def forget_lost_head(self) -> bool:
-        """Return whether the newest known record was deleted or replaced. `refresh` then starts from nothing."""
-        if self._newest is None or self.readable(self._number) == self._newest:
+    def has_lost_head(self) -> bool:
+        """Return whether the newest known record was deleted or replaced. A claim can then have its number."""
+        if (known := self.newest) is None:
             return False
-        self._newest = None
-        return True
+        digest = known.head.digest.encode()
+        with suppress(FileNotFoundError, StoreFailed):
+            if len(known.body) > _MAX_REREAD and self._client.probe(record_path(self._number), len(digest)) == digest:
+                return False
+        stored = self.readable(self._number)
+        return stored is None or stored.head.digest != known.head.digest
+
+    def forget_lost_head(self) -> None:
+        """Let `refresh` start from nothing if the newest known record is lost."""
+        if self.has_lost_head():
+            self.newest = None
 
     def _poll(self) -> bool:
         """Read new ledger data without a listing, which costs ten times more. Return whether that reached the end."""
@@ -163,7 +169,7 @@ class ArchiveLog:
             is_linked = self.head is not None and record.previous == self.head.digest
             if not (is_linked and isinstance(record.change, Segment | Index) and self._is_listing_recent()):
                 break
-            self._newest = record
+            self.newest = record
         return False
 
     def _find_newest(self, record: Record | None) -> None:
@@ -180,11 +186,11 @@ class ArchiveLog:
             except ArchiveDamaged:
                 if self._last_number(number) == number:
                     raise
-                record = self._newest  # Compaction may have overtaken this reader.
+                record = self.newest  # Compaction may have overtaken this reader.
                 continue
             if isinstance(record.change, Segment | Index) and self._clock() - started < LISTING_LIFETIME:
                 break
-        self._newest, self._listed_at = record, started
+        self.newest, self._listed_at = record, started
 
     def _last_number(self, known: int) -> int:
         """Return the highest number in the log, or 0. The record `known` has existed, unless it is 0."""
@@ -246,14 +252,14 @@ class ArchiveLog:
     def read(self, number: int, previous: Head | None = None, fetched: Record | None = None) -> Record:
         """Return a record, or raise Moved if it is obsolete. The state before it, if you have it, saves a request."""
         try:
-            record = (self._newest if number == self._number else fetched) or self._require(number)
+            record = (self.newest if number == self._number else fetched) or self._require(number)
             self._check_link(record, previous)
         except ArchiveDamaged:
-            self._find_newest(self._newest)
+            self._find_newest(self.newest)
             self._check_needed(number)
             raise
         if not self._is_listing_recent():
-            self._find_newest(self._newest)
+            self._find_newest(self.newest)
         self._check_needed(number)
         return record
 
@@ -333,12 +339,12 @@ class ArchiveLog:
         try:
             self._client.create(record_path(head.number), content, atomic=order.site.name is not None)
         except FileExistsError:
-            self._find_newest(self._newest)
+            self._find_newest(self.newest)
         else:
             if isinstance(change, Claim | Handover) or not self._is_listing_recent():
                 self._find_newest(record)
             else:
-                self._newest = record
+                self.newest = record
         if self.head != head:
             raise Moved("Another pod has written to the archive.")
         return head
@@ -373,7 +379,7 @@ class ArchiveLog:
 
     def settle(self, order: ArchiveOrder, change: Claim | Handover) -> Head:
         """Append a claim or a handover after whichever record is the newest, unless it is already in effect."""
-        self._find_newest(self._newest)
+        self._find_newest(self.newest)
         while True:
             with suppress(Moved):
                 return self.append(order, change)

@@ -36,7 +36,7 @@ class PreservedLog(ArchiveLog):
             ends.insert(0, self.readable(numbers[count - 1]))
         for record in filter(None, ends):
             if self.head is None or _reaches_further(record.head, self.head):
-                self._newest = record
+                self.newest = record
                 self._deleted_end = record.head
         if last is None:
             return f"The deleted record {record_path(numbers[-1])} is unreadable, and may have later transactions."

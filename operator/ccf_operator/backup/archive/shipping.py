@@ -90,6 +90,14 @@ class Shipper:
         if (head := self._log.head) is not None:
             self._damaged += damage.damaged_records(self._log, head, numbers)
 
+    def has_lost_head(self) -> bool:
+        """Return whether the newest record is lost or replaced, unless it already awaits its repair."""
+        return self.needed_records.stop - 1 not in self._damaged and self._log.has_lost_head()
+
+    def _require_head(self) -> None:
+        if self.has_lost_head():
+            raise Moved("The archive's newest record has changed.")
+
     def _require_related(self, store: BackupStore) -> None:
         head = self._log.head
         if (head is not None and head.service == self._order.service) or 1 not in self.ledger.files:
@@ -157,6 +165,7 @@ class Shipper:
         return is_time and self.index.chunks != tuple(indexer.chunks)
 
     def _append_index(self, index: Manifest) -> None:
+        self._require_head()
         if self.damaged and (head := self._log.head) is not None:
             damage.require_no_rival(self._log, head)
             if self._archived:
@@ -198,6 +207,7 @@ class Shipper:
             limit = min(head.seqno, commit.seqno) if first <= head.seqno else commit.seqno
             survey, segment, entries = self._read_segment(self.survey, limit)
             if first > head.seqno:
+                self._require_head()
                 self._log.append(self._order, segment, entries)
             self.survey = survey
 
@@ -221,6 +231,7 @@ def _hand_over(order: ArchiveOrder, volume: Path, store: BackupStore, log: Archi
     if order.service is None or order.tx_id is None or order.to_site is None:
         raise ValueError("A handover needs a service, a TxID and a destination site.")
     while True:
+        log.forget_lost_head()
         head = log.refresh()
         done = head.handover if head is not None and not rules.is_owner(head, order) else None
         if done and (done.service, done.tx_id, done.to_site) == (order.service, order.tx_id, order.to_site):

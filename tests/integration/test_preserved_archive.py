@@ -1,18 +1,23 @@
-"""Restores an archive from a MinIO bucket whose Object Lock has preserved deleted and overwritten records."""
+"""An archive in a MinIO bucket whose Object Lock preserves deleted and overwritten objects."""
 
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
 from uuid import uuid4
 
 import pytest
 
+from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.log import ArchiveLog, record_path
 from ccf_operator.backup.archive.restoring import restore_archive
+from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
 from ccf_operator.backup.opening import open_store
 from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.site_signals import Heartbeat
 from integration.bucket import KEYS
 from integration.minio import create_locked_bucket, serving_minio
+from unit.backup.archive_logs import order_of, ship
 from unit.backup.copies import wanted, written_on
 from unit.backup.followed_archive import FollowedArchive, entries_of, write
 from unit.stage.volumes import silent
@@ -86,3 +91,18 @@ def test_restore_uses_the_longer_ledger_of_a_location_that_was_filled_twice(arch
     fill(archive, service, segments)
     delete(archive, deleted)
     assert_restores_everything(archive, warns=warns)
+
+
+@pytest.mark.parametrize("default_days", [None, 1])
+def test_signals_are_replaced_in_a_locked_bucket(tmp_path, endpoint, default_days):
+    create_locked_bucket(endpoint, bucket := uuid4().hex, default_days)
+    log = ArchiveLog(open_store(Location("bank", bucket, endpoint), tmp_path / "keys"))
+    ship(log)
+    for state, has_unusable_image in (("UnusableImage", True), ("Ready", False)):
+        ship(log)
+        west = FollowerSignals(order_of("west", has_unusable_image=has_unusable_image), log.require_conditional_writes)
+        west.step(log.signals, report := rules.describe(log.head))
+        east = ArchiverSignals(order_of(), timedelta)
+        east.step(log.signals, log, report)
+        assert east.complete(report).standbys.sites["west"].state == state
+        assert log.signals.read(Heartbeat).tx_id == log.head.tx_id

@@ -19,12 +19,11 @@ class Signal(StatusModel):
 
 
 class Heartbeat(Signal):
-    """The state of the archiver of the network with the UID `owner`. The archive ended with `record`, at `tx_id`."""
+    """The state of the archiver of the network with the UID `owner`. In `epoch`, the archive has reached `tx_id`."""
 
     name = "-heartbeat"
     owner: str
     epoch: int
-    record: int
     tx_id: RecordedTxID | None
     location: str
     """The digest of the bucket and the prefix."""

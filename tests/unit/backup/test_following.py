@@ -335,7 +335,7 @@ def test_restore_warns_if_the_heartbeat_shows_a_later_end(archive, service, is_d
     newest = archive.segment()
     head = archive.log.head
     times = dict.fromkeys(("written_at", "current_at"), head.archived_at)
-    heartbeat = Heartbeat(owner="e", epoch=0, record=head.number, tx_id=head.tx_id, location="", **times)
+    heartbeat = Heartbeat(owner="e", epoch=0, tx_id=head.tx_id, location="", **times)
     SignalStore(archive.store.client).write(heartbeat)
     if is_deleted:
         newest.unlink()

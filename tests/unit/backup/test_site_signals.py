@@ -1,19 +1,21 @@
 """Heartbeats and acknowledgements in a bucket, and the expiry of a claim."""
 
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import claim
+from ccf_operator.backup.archive.log import record_path
 from ccf_operator.backup.archive.serving import quorum_age
 from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
-from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.backup.store_errors import Archived, StoreFailed
 from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails
 from ccf_operator.contract.archive import Result
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
-from ccf_operator.contract.site_signals import Standbys
+from ccf_operator.contract.site_signals import Heartbeat, Standbys
 from unit.backup.archive_logs import order_of, ship
 from unit.simulation.bucket_model import Bucket, Connection
 
@@ -129,6 +131,32 @@ def test_restarted_archiver_that_cannot_archive_renews_neither_time():
     east.beat(after=121, lag_seconds=5)
     report = east.follow()
     assert (report.served_at, report.silent_since) == (stopped_at, stopped_at)
+
+
+def test_idle_archiver_that_reports_an_old_damaged_file_is_not_silent():
+    east = East()
+    east.beat(after=121, result=Result.DAMAGED, lag_seconds=0)
+    assert east.follow().silent_since is None
+
+
+def test_signals_in_an_archive_tier_do_not_stop_the_heartbeat(monkeypatch):
+    east = East()
+    east.restart()
+    monkeypatch.setattr(east.log.signals.client, "get", Mock(side_effect=Archived(Failure.OBJECT_ARCHIVED, "Cold.")))
+    east.beat()
+    assert east.follow().served_at == east.bucket.now
+
+
+def test_heartbeat_keeps_the_end_of_lost_records_for_the_warning_of_a_restore():
+    east = East()
+    ship(east.log)
+    east.beat()
+    del east.bucket.objects[record_path(2)]
+    east.log = Connection(east.bucket).open_log()
+    east.log.refresh()
+    east.restart()
+    east.beat()
+    assert east.log.signals.read(Heartbeat).tx_id.seqno == 2
 
 
 def test_site_that_archives_without_heartbeats_is_not_silent():

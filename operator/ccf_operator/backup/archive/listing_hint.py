@@ -8,26 +8,20 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 
+from ccf_operator.backup.archive.signals import read_optional
 from ccf_operator.backup.object_store import ARCHIVE
 from ccf_operator.backup.store_client import StoreClient
-from ccf_operator.backup.store_errors import StoreFailed, translate_errors
-from ccf_operator.contract.backup_report import Failure
+from ccf_operator.backup.store_errors import StoreFailed
 
-PATH = f"{ARCHIVE}/-compacted"
+_NAME = "-compacted"
+PATH = f"{ARCHIVE}/{_NAME}"
 """It sorts before the records, so their listings do not pass over its earlier versions."""
 _CONTENT = re.compile(rb'\{"version":1,"before":([1-9][0-9]{0,11})\}')
 
 
 def read(client: StoreClient) -> int:
     """Return the number before which the obsolete records are deleted, or 1 if there is no usable hint."""
-    try:
-        stored = client.get(PATH, PATH)
-        with translate_errors(PATH):
-            found = _CONTENT.fullmatch(bytes(stored.bytes())) if stored.meta["size"] < 100 else None
-    except (FileNotFoundError, StoreFailed) as error:
-        if isinstance(error, StoreFailed) and error.failure is Failure.STORE_UNREACHABLE:
-            raise  # A listing would only wait for a second timeout.
-        return 1
+    found = _CONTENT.fullmatch(read_optional(client, _NAME))
     return int(found[1]) if found else 1
 
 

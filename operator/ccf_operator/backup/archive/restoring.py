@@ -11,7 +11,6 @@ from ccf_operator.backup.archive.log import ArchiveLog, Moved
 from ccf_operator.backup.archive.preserved_log import PreservedLog
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
 from ccf_operator.backup.archive.replica import Replica
-from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_reading import read_catalog
 from ccf_operator.backup.earlier_versions import EarlierVersions
@@ -41,7 +40,7 @@ def restore_archive(volume: Path, order: RestoreOrder, store: BackupStore, say: 
     done = read_manifest(volume, 0)
     if (done.get("restoredFrom"), done.get("restoreDigest")) != (ARCHIVE_NAME, order.digest):
         log = PreservedLog(store, EarlierVersions(store, say))
-        loss = _find_end(order, log, store)
+        loss = _find_end(order, log)
         if log.head is None or log.head.tx_id is None:
             empty = "The location has no archive. To restore a backup, remove spec.restore.archive."
             raise NotRestored(f"{empty} {loss}" if loss else log.versions.with_advice(empty))
@@ -50,9 +49,9 @@ def restore_archive(volume: Path, order: RestoreOrder, store: BackupStore, say: 
     return report_restored(volume, read_manifest(volume, 0), say)
 
 
-def _find_end(order: RestoreOrder, log: PreservedLog, store: BackupStore) -> str | None:
+def _find_end(order: RestoreOrder, log: PreservedLog) -> str | None:
     """Move the log to the furthest end that can be read. Return a warning if its newest records were deleted."""
-    heartbeat = SignalStore(store.client).read(Heartbeat)  # Read it first, because a live archive grows.
+    heartbeat = log.signals.read(Heartbeat)  # Read it first, because a live archive grows.
     head = log.refresh()
     if head is not None and head.tx_id is not None and order.tx_id and TxID.parse(order.tx_id) <= head.tx_id:
         return None

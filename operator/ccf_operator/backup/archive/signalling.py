@@ -53,7 +53,6 @@ class ArchiverSignals:
             written_at=now,
             owner=self.order.site.uid,
             epoch=head.ownership.epoch,
-            record=head.number,
             tx_id=head.tx_id,
             location=_location_digest(self.order),
             current_at=now,
@@ -61,7 +60,9 @@ class ArchiverSignals:
         previous = self._heartbeat or store.read(Heartbeat)
         if previous is not None and previous.owner == heartbeat.owner:
             heartbeat.served_at = previous.served_at
-            if report.error or report.lag_seconds:
+            if previous.epoch == heartbeat.epoch:  # A restore detects lost records by this TxID.
+                heartbeat.tx_id = max(filter(None, (head.tx_id, previous.tx_id)), default=None)
+            if report.lag_seconds:
                 heartbeat.current_at = previous.current_at
         if (age := self.read_quorum_age()) is not None:
             heartbeat.served_at = now - age  # `now` is from before the query, so no delay makes the proof look newer.

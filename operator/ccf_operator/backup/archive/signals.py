@@ -15,7 +15,7 @@ from typing import TypeVar
 
 from ccf_operator.backup.object_store import ARCHIVE
 from ccf_operator.backup.store_client import StoreClient
-from ccf_operator.backup.store_errors import StoreFailed, translate_errors
+from ccf_operator.backup.store_errors import Archived, StoreFailed, translate_errors
 from ccf_operator.contract.site_signals import Signal
 from ccf_operator.inputs.limits import MIB
 
@@ -34,11 +34,11 @@ class SignalStore:
     def read(self, kind: type[_Signal]) -> _Signal | None:
         """Return a signal, unless it is absent, not valid, or old only because the storage forbids replacing it."""
         try:
-            signal = kind.model_validate_json(self._get(kind.name))
+            signal = kind.model_validate_json(read_optional(self.client, kind.name))
         except ValueError:
             return None
         is_old = self.now() - signal.written_at > 3 * PERIOD
-        return None if is_old and self._get(_frozen_name(signal)) else signal
+        return None if is_old and read_optional(self.client, _frozen_name(signal)) else signal
 
     def write(self, signal: Signal) -> None:
         """Replace a signal. Immutable storage accepts only new objects, so one of those marks the old one as frozen."""
@@ -50,18 +50,20 @@ class SignalStore:
                     self.client.create(f"{ARCHIVE}/{_frozen_name(stored)}", b"The object cannot be replaced.\n")
             raise
 
-    def _get(self, name: str) -> bytes:
-        path = f"{ARCHIVE}/{name}"
-        try:
-            stored = self.client.get(path, path)
-        except FileNotFoundError:
+
+def read_optional(client: StoreClient, name: str) -> bytes:
+    """Return a small object in the directory of the log, or nothing if it is absent or unusable."""
+    path = f"{ARCHIVE}/{name}"
+    try:
+        stored = client.get(path, path)
+    except (FileNotFoundError, Archived):
+        return b""
+    except StoreFailed as error:
+        if error.is_refusal:  # S3 denies the read of a missing object to a client that may list only a prefix.
             return b""
-        except StoreFailed as error:
-            if error.is_refusal:  # S3 denies the read of a missing object to a client that may list only a prefix.
-                return b""
-            raise
-        with translate_errors(path):
-            return bytes(stored.bytes()) if stored.meta["size"] <= MIB else b""
+        raise
+    with translate_errors(path):
+        return bytes(stored.bytes()) if stored.meta["size"] <= MIB else b""
 
 
 def _frozen_name(signal: Signal) -> str:

@@ -1,5 +1,6 @@
 """Heartbeats and acknowledgements in a bucket, and the expiry of a claim."""
 
+from collections import Counter
 from datetime import timedelta
 from unittest.mock import Mock
 
@@ -103,10 +104,9 @@ def test_watch_expires_a_decision_only_for_a_new_confirmation(skew, has_quorum, 
 
 def test_late_upload_of_a_heartbeat_expires_nothing():
     east = East()
-    earlier = east.bucket.objects[HEARTBEAT]
     east.beat()
-    east.bucket.delayed.append((HEARTBEAT, east.bucket.objects[HEARTBEAT], False))
-    east.bucket.objects[HEARTBEAT] = earlier
+    path, _ = east.bucket.uploaded[-1]
+    east.bucket.delayed.append((path, east.bucket.objects.pop(path), False))
     east.wait(1)
     try_claim = east.decide_failover()
     assert try_claim().result is Result.WORKING
@@ -159,6 +159,31 @@ def test_heartbeat_keeps_the_end_of_lost_records_for_the_warning_of_a_restore():
     assert east.log.signals.read(Heartbeat).tx_id.seqno == 2
 
 
+def test_no_object_collects_the_versions_of_more_than_an_hour():
+    east = East()
+    for _ in range(800):
+        east.beat()
+        assert east.log.signals.read(Heartbeat).served_at == east.bucket.now
+    assert max(Counter(path for path, _ in east.bucket.uploaded).values()) <= 360
+    assert sum(path.startswith(HEARTBEAT) for path in east.bucket.objects) == 2
+
+
+def test_reader_at_the_end_of_an_hour_does_not_get_its_first_heartbeat():
+    east = East()
+    east.beat(after=3590)
+    reader = Connection(east.bucket)
+    get = reader.get
+
+    def get_before_a_heartbeat(*arguments):
+        stored = get(*arguments)
+        reader.get = get
+        east.beat()
+        return stored
+
+    reader.get = get_before_a_heartbeat
+    assert reader.open_log().signals.read(Heartbeat).served_at == east.bucket.now
+
+
 def test_site_that_archives_without_heartbeats_is_not_silent():
     east = East()
     east.wait(60)
@@ -170,6 +195,7 @@ def test_site_that_archives_without_heartbeats_is_not_silent():
 
 def test_heartbeat_that_immutable_storage_keeps_is_not_silence():
     east = East(Immutable)
+    east.beat()
     with pytest.raises(StoreFailed):
         east.beat()
     east.wait(3600)

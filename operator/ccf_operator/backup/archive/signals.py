@@ -2,6 +2,9 @@
 
 Their paths sort before the records, so a listing of new records does not step over their old versions. Release 0.3.0
 ignores them. They can stop a takeover, but never permit one, so an object that is not valid counts as absent.
+
+MinIO rewrites all versions of an object with each upload. A signal's own object is therefore replaced only once an
+hour. The updates in between go to a second object, which is named after the time in the first.
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ from ccf_operator.contract.site_signals import Signal
 from ccf_operator.inputs.limits import MIB
 
 PERIOD = timedelta(seconds=10)
+_ROTATION = timedelta(hours=1)
 utc_now = partial(datetime.now, UTC)
 _Signal = TypeVar("_Signal", bound=Signal)
 
@@ -33,22 +37,32 @@ class SignalStore:
 
     def read(self, kind: type[_Signal]) -> _Signal | None:
         """Return a signal, unless it is absent, not valid, or old only because the storage forbids replacing it."""
-        try:
-            signal = kind.model_validate_json(read_optional(self.client, kind.name))
-        except ValueError:
+        if (first := self._load(kind, kind.name)) is None:
             return None
+        # A writer may have replaced the first object since, and deleted its update.
+        signal = self._load(kind, _name("since", first)) or self._load(kind, kind.name) or first
         is_old = self.now() - signal.written_at > 3 * PERIOD
-        return None if is_old and read_optional(self.client, _frozen_name(signal)) else signal
+        return None if is_old and read_optional(self.client, _name("frozen", signal)) else signal
 
     def write(self, signal: Signal) -> None:
         """Replace a signal. Immutable storage accepts only new objects, so one of those marks the old one as frozen."""
+        first = self._load(type(signal), signal.name)
+        name = _name("since", first) if first and abs(signal.written_at - first.written_at) < _ROTATION else signal.name
         try:
-            self.client.put(f"{ARCHIVE}/{signal.name}", signal.model_dump_json(by_alias=True).encode())
+            self.client.put(f"{ARCHIVE}/{name}", signal.model_dump_json(by_alias=True).encode())
         except StoreFailed as error:
             if error.is_refusal and (stored := self.read(type(signal))) is not None:
                 with suppress(FileExistsError):
-                    self.client.create(f"{ARCHIVE}/{_frozen_name(stored)}", b"The object cannot be replaced.\n")
+                    self.client.create(f"{ARCHIVE}/{_name('frozen', stored)}", b"The object cannot be replaced.\n")
             raise
+        if first is not None and name == signal.name:
+            with suppress(StoreFailed):
+                self.client.delete(f"{ARCHIVE}/{_name('since', first)}")
+
+    def _load(self, kind: type[_Signal], name: str) -> _Signal | None:
+        with suppress(ValueError):
+            return kind.model_validate_json(read_optional(self.client, name))
+        return None
 
 
 def read_optional(client: StoreClient, name: str) -> bytes:
@@ -66,5 +80,5 @@ def read_optional(client: StoreClient, name: str) -> bytes:
         return bytes(stored.bytes()) if stored.meta["size"] <= MIB else b""
 
 
-def _frozen_name(signal: Signal) -> str:
-    return f"{signal.name}-frozen-{signal.written_at:%Y%m%dT%H%M%S}"
+def _name(purpose: str, signal: Signal) -> str:
+    return f"{signal.name}-{purpose}-{signal.written_at:%Y%m%dT%H%M%S}"

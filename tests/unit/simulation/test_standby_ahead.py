@@ -1,0 +1,22 @@
+"""The runbook's steps for a standby whose volumes have transactions that the bucket has lost."""
+
+from ccf_operator.backup.archive.log import record_path
+from unit.simulation.bucket_model import Connection
+from unit.simulation.site_steps import adopt_as_another_network, assert_stays_down, change, commit, fence, run, sites
+
+
+def test_recreated_network_recovers_the_volumes_of_its_standby_after_a_failover():
+    east, west = sites()
+    ledger = commit(east)
+    run(west)
+    fence(east)
+    while (head := Connection(east.bucket).open_log().refresh()).seqno == len(ledger):
+        del east.bucket.objects[record_path(head.number)]
+    assert run(west, after=90).status.archive.token is None
+
+    change(west, standby=False)
+    assert_stays_down(adopt_as_another_network(west, "deletion"), "Superseded")
+    west.fail_over("east")
+    west.run_to_completion(rounds=8, decides=True)
+    assert west.leader().log[: len(ledger)] == ledger
+    assert Connection(east.bucket).open_log().refresh().service == west.status.service.public_key

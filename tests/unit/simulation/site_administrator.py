@@ -28,7 +28,9 @@ def edit_spec(site: Site, **fields: object) -> None:
 
 
 def offers_failover(site: Site) -> bool:
-    return site.status.archive is not None and site.status.archive.token is not None
+    """Return whether the status has a token, and names a site that the administrator can fence."""
+    shown = site.status.archive
+    return shown is not None and shown.token is not None and shown.active_site in ("east", "west")
 
 
 class Administrator:

@@ -129,10 +129,10 @@ def _apply_decisions_again(sites: TwoSites, site: Site, how: int) -> None:
 
 
 def _follow_advice(sites: TwoSites, site: Site, how: int) -> None:
-    sites.run(UNTIL_IDLE)
+    sites.run(UNTIL_IDLE, waits=False)
     for advised in site, sites.other(site):
         sites.administrator.follow_advice(advised, takes_risks=how % 4 != 3)
-    sites.run(UNTIL_IDLE, with_members=how < 6)
+    sites.run(UNTIL_IDLE, with_members=how < 6, waits=False)
 
 
 # Objects

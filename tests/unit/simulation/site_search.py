@@ -22,6 +22,12 @@ _REPLACED = (*_PREPARED, "lose site", "failover", "run with members")
 STARTS = {
     "west follows": _PREPARED,
     "both have moved": (*_PREPARED, ("move", EAST, 6), "write", "run"),
+    "west follows a copy": (*_PREPARED, ("move", WEST, 1), "run"),
+    "east is moving": (*_PREPARED, "move", ("run", EAST, 4)),
+    "east has waived its claim": (*_PREPARED, "store outage", "crash nodes", "advice"),
+    "east is switching over": (*_PREPARED, "switchover", ("run", EAST, 5)),
+    "east has handed over": (*_PREPARED, ("stop operator", WEST, 0), "switchover", "run", "repair"),
+    "west has claimed": (*_PREPARED, "lose site", "failover", ("run", WEST, 4)),
     "west awaits members": (*_PREPARED, "lose site", "failover", "run"),
     "west has replaced east": _REPLACED,
     "west has moved alone": (*_REPLACED, ("move", WEST, 0), "run"),
@@ -60,7 +66,7 @@ def script_of(seed: int, *, is_truthful: bool = True) -> Script:
     )
     failover = "failover" if is_truthful else "unfenced failover"
     events = []
-    for _ in range(random.choice((1, 2, 2, 3))):
+    for _ in range(random.choice((1, 1, 2, 2, 3))):
         steps = (
             random.choice(themes),
             ("run", "run", "repair"),
@@ -72,8 +78,8 @@ def script_of(seed: int, *, is_truthful: bool = True) -> Script:
             ("run", "run with members", "advice"),
         )
         events += [Event(random.choice(kinds), random.randrange(16), random.randrange(8)) for kinds in steps]
-    start = random.choice(("west follows", "west follows", *STARTS)) if is_truthful else "west follows"
-    return Script(start, events, nodes=3 if random.random() < 0.08 else 1)
+    start = random.choice(("west follows", "east follows", *STARTS)) if is_truthful else "west follows"
+    return Script(start, events, nodes=3 if random.random() < 0.06 else 1)
 
 
 @cache

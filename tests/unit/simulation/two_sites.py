@@ -78,25 +78,25 @@ class TwoSites:
         self.bucket.now += timedelta(seconds=seconds)
         for site in self.invariants.promoted, self.other(self.invariants.promoted):
             site.pass_time(0)
-        self._reconciled.clear()
+            if seconds >= 60 or not is_ready(site):
+                self._reconciled.pop(site, None)
 
     def write(self) -> None:
         for site in self.serving():
             site.write()
         self.invariants.check()
 
-    def run(self, rounds: int, *, with_members: bool = False) -> None:
-        """Let the operators and the pods work. Return early if they only wait for people."""
-        has_waited = False
+    def run(self, rounds: int, *, with_members: bool = False, waits: bool = True) -> None:
+        """Let the operators and the pods work. If they become idle, wait once for their timers, and then return."""
         for _ in range(rounds):
             has_worked = [self._step(site, with_members) for site in self.sites]
             if any(has_worked):
                 continue
             waiting = [site for site in self.sites if site not in self.offline and not is_ready(site)]
-            if has_waited or not waiting:
+            if not (waits and waiting):
                 self._check_ready_sites_serve()
                 return
-            has_waited = True
+            waits = False
             for site in waiting:
                 site.pass_time(_IDLE_SECONDS)
                 self._reconciled.pop(site, None)
@@ -118,7 +118,11 @@ class TwoSites:
     def reconcile(self, site: Site) -> None:
         before = site.status
         primary = serving_node(site)
+        decisions = list(site.decisions)
         site.reconcile()
+        for decision in site.decisions:
+            if decision not in decisions:
+                self.note(site, f"decision {decision.spec.action} {decision.state}", decision.message)
         _update_archive_status(site)
         if (status := site.status).message != before.message:
             self.note(site, f"reason {status.reason}", f"({site.role}) {status.message}")
@@ -154,9 +158,9 @@ class TwoSites:
     def finish(self) -> None:
         """Repair all faults, and follow the advice. One site must then serve, and the other must have its ledger."""
         self.trace.append("finish")
-        for turn in range(14):
+        for turn in range(16):
             self.administrator.repair_all()
-            self.run(UNTIL_IDLE, with_members=True)
+            self.run(UNTIL_IDLE, with_members=True, waits=turn > 2)
             if self._is_settled():
                 self.invariants.check_nothing_is_lost()
                 return

@@ -27,6 +27,8 @@ class Heartbeat(Signal):
     tx_id: RecordedTxID | None
     location: str
     """The digest of the bucket and the prefix."""
+    endpoint: str | None = None
+    """The digest of the address through which the archiver writes."""
     current_at: AwareDatetime
     """When the archive last had everything that the archiver's node had committed."""
     served_at: AwareDatetime | None = None

@@ -322,3 +322,13 @@ def test_failover_of_a_superseded_site_continues_after_an_upgrade():
     site.active_site = "east"
     east.run_to_completion(rounds=6, decides=True)
     assert_recovers(east, ledger)
+
+
+def test_new_address_of_the_same_bucket_does_not_close_the_archive():
+    east, _ = sites()
+    east.archive.spec.destination.s3.endpoint = "https://alias.example"
+    for _ in range(8):
+        east.reconcile()
+        assert Connection(east.bucket).open_log().refresh().ownership.owner.departure is None
+    kill(east)
+    reconcile_until(east, lambda: is_awaiting_members(east))

@@ -6,6 +6,7 @@ from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
 from ccf_operator.backup.archive.records import ArchiveDamaged, Claim, Head
+from ccf_operator.backup.archive.signalling import is_written_by_alias
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
 
@@ -43,7 +44,8 @@ def _close(order: ArchiveOrder, log: ArchiveLog) -> None:
     """Close a location that the site has left. Raises Refused if another site has taken over there, or may have."""
     head = log.refresh()
     if head is not None and rules.is_owner(head, order):
-        log.settle(order, Claim(service=order.service))
+        if not is_written_by_alias(log.signals, order):
+            log.settle(order, Claim(service=order.service))
         return
     try:
         rules.check_known(head, order)

@@ -55,6 +55,7 @@ class ArchiverSignals:
             epoch=head.ownership.epoch,
             tx_id=head.tx_id,
             location=_location_digest(self.order),
+            endpoint=digest(self.order.location.endpoint),
             current_at=now,
         )
         previous = self._heartbeat or store.read(Heartbeat)
@@ -154,6 +155,14 @@ def _is_within(period: timedelta, earlier: datetime | None, now: datetime) -> bo
 def _location_digest(order: ArchiveOrder) -> str:
     """Identify a location without its endpoint, because two sites can reach one bucket at different addresses."""
     return digest([order.location.bucket, order.location.prefix])
+
+
+def is_written_by_alias(store: SignalStore, order: ArchiveOrder) -> bool:
+    """Return whether the site's archiver writes to this same location through another endpoint."""
+    heartbeat = store.read(Heartbeat)
+    if heartbeat is None or (heartbeat.owner, heartbeat.location) != (order.site.uid, _location_digest(order)):
+        return False
+    return heartbeat.endpoint not in (None, digest(order.location.endpoint))
 
 
 def start_signalling(step: Callable[[SignalStore], None], open_store: Callable[[], SignalStore], say: Say) -> None:

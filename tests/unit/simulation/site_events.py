@@ -184,6 +184,8 @@ def _change_image(sites: TwoSites, site: Site, how: int) -> None:
     """Use an image that cannot be pulled, one that works, or one with an older version of CCF."""
     edits = ({"image": "ccf:missing"}, {"image": IMAGES[1]}, {"image": "ccf:6", "ccf_version": "6.0.0"})
     site.cluster.probes.answers |= {IMAGES[1]: "CCF host: ccf-7.0.0-dev5\n", "ccf:6": "CCF host: ccf-6.0.0\n"}
+    for pod in (*site.processes(), *sites.other(site).processes()):  # The archive gets its version from the nodes.
+        pod.process.version = "7.0.0-dev5"
     edit_spec(site, **edits[how % 3])
 
 
@@ -230,7 +232,7 @@ def _use_foreign_location(sites: TwoSites, site: Site, how: int) -> None:
 def _empty_bucket(sites: TwoSites, site: Site, how: int) -> None:
     """Delete all objects at the site's current or first location."""
     bucket = sites.administrator.destinations[site][how % 2 - 1]
-    if bucket.objects:
+    if any(path.startswith("files/") for path in bucket.objects):
         sites.administrator.deleted_objects[bucket] = bucket.objects
         bucket.objects = {}
         sites.note(site, "bucket emptied")

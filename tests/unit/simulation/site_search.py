@@ -83,24 +83,31 @@ def script_of(seed: int, *, is_truthful: bool = True) -> Script:
 
 
 @cache
-def _start(name: str, nodes: int) -> TwoSites:
-    sites = following(nodes)
-    apply_events(sites, event_sequence(*STARTS[name]))
+def _after(steps: tuple[str | tuple[str, int, int], ...], nodes: int) -> TwoSites:
+    """Return the sites after these steps. It continues from the longest start that they begin with."""
+    done = max((start for start in STARTS.values() if start == steps[: len(start)] != steps), key=len, default=())
+    sites = _after(done, nodes).copy() if done else following(nodes)
+    apply_events(sites, event_sequence(*steps[len(done) :]))
     sites.counts.clear()
     sites.trace.clear()
     return sites
 
 
+def start_of(script: Script) -> TwoSites:
+    return _after(STARTS[script.start], script.nodes).copy()
+
+
 def play(script: Script) -> tuple[TwoSites, Exception | None]:
     """Return the sites after a history, and its failure if it has one."""
-    sites = _start(script.start, script.nodes).copy()
+    sites = None
     try:
+        sites = start_of(script)
         apply_events(sites, script.events)
         sites.finish()
     except ApprovedFork:
         sites.counts["approved fork"] += 1
     except Exception as error:
-        return sites, error
+        return sites or following(script.nodes), error
     return sites, None
 
 
@@ -133,15 +140,18 @@ def search(seeds: range, *, is_truthful: bool) -> bool:
     """Print each seed that fails, and in how many histories each thing happened. Return whether all pass."""
     counts = Counter[str]()
     failures = 0
+    reconciles = 0
     for seed in seeds:
         sites, error = play(script_of(seed, is_truthful=is_truthful))
         counts.update(sites.counts.keys())
+        reconciles += sites.counts["reconcile"]
         if error is not None:
             failures += 1
             print(f"seed {seed}: {error!r}", flush=True)
     for what, count in sorted(counts.items()):
         print(f"{count:6} {what}")
-    print(f"{failures} of {len(seeds)} histories failed, in {time.process_time():.0f} seconds of CPU time.")
+    print(f"{reconciles} reconciles took {time.process_time():.0f} seconds of CPU time.")
+    print(f"{failures} of {len(seeds)} histories failed.")
     return not failures
 
 

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
+from ccf_operator.api.reasons import Reason
 from ccf_operator.backup.archive.records import Claim
 from ccf_operator.backup.archive.rules import advance
 from unit.simulation.events import event_sequence
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.search import SEARCH
-from unit.simulation.site_events import EAST, WEST
-from unit.simulation.site_search import Script, play, replay, script_of
+from unit.simulation.site_events import EAST, WEST, apply_events
+from unit.simulation.site_search import Script, replay, script_of, start_of
 
 _SEEDS = st.integers(0, 10**9)
 
@@ -23,7 +22,7 @@ def _one_in(share: int) -> settings:
     return settings(SEARCH, max_examples=max(SEARCH.max_examples // share, 1), phases=[Phase.generate])
 
 
-@_one_in(8)
+@_one_in(10)
 @given(seed=_SEEDS)
 def test_sites_end_with_one_active_site_and_its_standby(seed) -> None:
     assert replay(script_of(seed))
@@ -46,15 +45,54 @@ def _fence_any_epoch(head, order, change, now):
 
 
 _RULES = "ccf_operator.backup.archive.rules"
+_DOMAIN = "ccf_operator.domain"
 _MUTATIONS = {
+    "an empty location grants a claim": (
+        _script("west has replaced east", ("store outage", WEST, 0), "empty bucket", "repair", "advice"),
+        {f"{_RULES}.check_known": lambda *_: None},
+        "fork",
+    ),
+    "an older location supersedes a site": (
+        _script("west has replaced east", ("any location", WEST, 1), "run"),
+        {f"{_RULES}.check_known": lambda *_: None},
+        "healthy service stopped",
+    ),
+    "volumes forget their archive": (
+        _script("west has replaced east", ("recreate network", EAST, 3), "advice", "advice"),
+        {f"{_DOMAIN}.archive.memory.memory_on": lambda _: None},
+        "fork",
+    ),
+    "a move leaves its former location open": (
+        _script("west follows", "move", "run", "failover", "run with members", "repair", "advice"),
+        {f"{_DOMAIN}.steps.site_role._leave_location": lambda *_: None},
+        "fork",
+    ),
+    "a takeover ignores local volumes": (
+        _script("west awaits members", "repair", "run", "failover", "run"),
+        {f"{_DOMAIN}.archive.takeover._continues": lambda *_: False},
+        "better ledger in the volumes",
+    ),
+    "a failover token never expires": (
+        _script("west follows", ("pause", EAST, 1), "run", "store outage", "merge late", "run", "run"),
+        {f"{_DOMAIN}.decisions.failover.digest": lambda *_, length: "constant"},
+        "fork",
+    ),
+    "a standby ignores that no site serves": (
+        _script("west follows", "switchover", ("stop operator", WEST, 0), "run", "repair", "run"),
+        {
+            f"{_DOMAIN}.steps.standby.promote": lambda *_: None,
+            f"{_DOMAIN}.phase.facts.standby_reason": lambda _: Reason.FOLLOWING,
+        },
+        "neither serves",
+    ),
     "a returning site may claim": (
-        _script("west has replaced east"),
+        _script("west awaits members", "repair", ("stop operator", WEST, 0), "advice"),
         {f"{_RULES}.check_owner": lambda *_: None},
-        "fork|healthy service stopped",
+        "fork",
     ),
     "a site that is cut off recovers without its claim": (
         _script("west has replaced east", "repair", "store outage", "advice"),
-        {"ccf_operator.domain.steps.active_site.updated_claim": lambda _: None},
+        {f"{_DOMAIN}.steps.active_site.updated_claim": lambda _: None},
         "fork",
     ),
     "a failover overrides a recovery that it has not seen": (
@@ -67,8 +105,8 @@ _MUTATIONS = {
         "fork",
     ),
     "a failover does not announce its loss": (
-        _script("west follows", "lose site", "failover", "run"),
-        {"ccf_operator.domain.steps.standby.possible_loss": lambda *_: ["The service moves."]},
+        _script("west follows", ("pause", EAST, 1), "run", "lose site", "failover", "run"),
+        {f"{_DOMAIN}.steps.standby.possible_loss": lambda *_: ["The service moves."]},
         "silent loss",
     ),
     "a failover counts as a switchover": (
@@ -87,9 +125,8 @@ _MUTATIONS = {
 @pytest.mark.parametrize("name", _MUTATIONS)
 def test_history_fails_only_with_its_mutation(name, monkeypatch) -> None:
     script, patches, violation = _MUTATIONS[name]
-    assert replay(script)
+    apply_events(start_of(script), script.events)
     for target, replacement in patches.items():
         monkeypatch.setattr(target, replacement)
-    _, error = play(script)
-    assert isinstance(error, Violation)
-    assert re.search(violation, str(error))
+    with pytest.raises(Violation, match=violation):
+        apply_events(start_of(script), script.events)

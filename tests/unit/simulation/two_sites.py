@@ -22,6 +22,8 @@ from unit.simulation.site_invariants import SiteInvariants, is_ready, serving_no
 
 UNTIL_IDLE = 40
 """More rounds than the sites need for all that they can do without help."""
+_RETRY_ROUNDS = 3
+"""The rounds without progress after which sites that only retry a failing pod count as idle."""
 _IDLE_SECONDS = 16
 """How far the clock advances when nothing changes. This is longer than the operator's first retries."""
 
@@ -88,10 +90,13 @@ class TwoSites:
 
     def run(self, rounds: int, *, with_members: bool = False, waits: bool = True) -> None:
         """Let the operators and the pods work. If they become idle, wait once for their timers, and then return."""
+        states = []
         for _ in range(rounds):
             has_worked = [self._step(site, with_members) for site in self.sites]
-            if any(has_worked):
+            states.append([(site.status.message, site.cluster.outline()) for site in self.sites])
+            if any(has_worked) and states.count(states[-1]) <= _RETRY_ROUNDS:
                 continue
+            states.clear()
             waiting = [site for site in self.sites if site not in self.offline and not is_ready(site)]
             if not (waits and waiting):
                 self._check_ready_sites_serve()
@@ -120,6 +125,7 @@ class TwoSites:
         primary = serving_node(site)
         decisions = list(site.decisions)
         site.reconcile()
+        self.counts["reconcile"] += 1
         for decision in site.decisions:
             if decision not in decisions:
                 self.note(site, f"decision {decision.spec.action} {decision.state}", decision.message)

@@ -57,8 +57,8 @@ tag is moved back.
   describes the image that the tag refers to on the probe pod's Kubernetes node.
 - During a recovery, the operator does not probe a tag again. It uses the versions that the nodes reported, because
   their Kubernetes nodes probably still have the previous image.
-- If you set `spec.ccfVersion`, the operator does not probe the image. To avoid all these problems, refer to the image
-  by digest.
+- If you set `spec.ccfVersion`, only a standby probes the image, to check that it starts. To avoid all these problems,
+  refer to the image by digest.
 """
 
 _UPGRADES = f"""

@@ -117,7 +117,7 @@ def _has_no_status(of: dict[str, Any]) -> None:
 def standby(*, outage: bool = False) -> Site:
     site = Site(active_site(nodes=1).bucket, "west", 1, standby=True)
     site.connection.is_down = outage
-    for _ in range(4):
+    for _ in range(8):
         site.reconcile()
     return site
 

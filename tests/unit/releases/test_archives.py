@@ -45,7 +45,9 @@ def test_restore_returns_every_entry(archive, recorded, tmp_path):
 
 def test_standby_keeps_its_copy_and_finishes_its_promotion(archive, recorded):
     follower = archive.follower()
-    assert str(follower.report().tx_id) == recorded["standbyTxId"] != recorded["head"]["txId"]
+    hidden = (archive.bucket / "archive").rename(archive.bucket / "hidden")
+    assert str(follower.step().tx_id) == recorded["standbyTxId"] != recorded["head"]["txId"]
+    hidden.rename(archive.bucket / "archive")
     report = follower.step()
     assert (report.result, report.problem, archive.fetched) == ("Done", None, [])
     assert entries_of(archive.standby) == entries_of(archive.source)

@@ -117,3 +117,11 @@ def test_new_verdict_on_the_image_does_not_disturb_a_promotion(reconciles):
     advance(west, 0)
     assert west.role == "Promoting"
     assert follower in west.archive_pods.values()
+
+
+def test_refilled_bucket_still_requires_an_acknowledgement():
+    east, west = following(1).sites
+    west.archive_pods.clear()
+    east.bucket.objects.clear()
+    advance(east, 90)
+    assert "No standby named west" in refusal_of_switchover(east, "west")

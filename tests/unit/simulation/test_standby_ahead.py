@@ -1,7 +1,8 @@
 """The runbook's steps for a standby whose volumes have transactions that the bucket has lost."""
 
 from ccf_operator.backup.archive.log import record_path
-from unit.simulation.bucket_model import Connection
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION
+from unit.simulation.bucket_model import Bucket, Connection
 from unit.simulation.site_steps import adopt_as_another_network, assert_stays_down, change, commit, fence, run, sites
 
 
@@ -20,3 +21,21 @@ def test_recreated_network_recovers_the_volumes_of_its_standby_after_a_failover(
     west.run_to_completion(rounds=8, decides=True)
     assert west.leader().log[: len(ledger)] == ledger
     assert Connection(east.bucket).open_log().refresh().service == west.status.service.public_key
+
+
+def test_volumes_without_their_annotation_start_a_new_archive_if_the_bucket_is_lost():
+    east, west = sites()
+    ledger = commit(east)
+    run(west)
+    fence(east)
+    east.bucket.objects.clear()
+    assert "keep the PVCs" in run(west, after=90).status.next_step
+
+    west.delete_and_apply()
+    change(west, standby=False)
+    west.change_destination(Bucket())
+    for volume in west.cluster.claims.values():
+        del volume.annotations[ARCHIVE_ANNOTATION]
+    west.run_to_completion(rounds=8, decides=True)
+    assert west.leader().log[: len(ledger)] == ledger
+    assert west.status.history[0].approval is not None

@@ -15,6 +15,7 @@ from unit.simulation.site_steps import (
     change,
     commit,
     fence,
+    health,
     replaced,
     run,
     sites,
@@ -125,3 +126,12 @@ def test_log_decides_the_race_between_an_abort_and_the_claim(is_written):
     assert outcome == (
         ("Active", "Applied", "Refused", "Refused") if is_written else ("Standby", "Refused", "Refused", "Applied")
     )
+
+
+def test_network_with_a_failed_claim_is_not_stalled_while_it_is_deleted():
+    _, west = sites()
+    west.connection.is_down = True
+    west.fail_over("east")
+    run(west).deleting = True
+    west.reconcile()
+    assert "Stalled" not in health(west)

@@ -18,7 +18,8 @@ _FOREIGN = (
 )
 _OLDER = (
     "The location has an older state of this network's archive. Set spec.destination of the CCFArchive to the location "
-    "that was used last. A running service can also move to an unused prefix."
+    "that was used last. A running service can also move to an unused prefix. If another site serves from here, "
+    "recreate this CCFNetwork as a standby and ignore its volumes."
 )
 
 

@@ -44,8 +44,11 @@ class ArchiverSignals:
         if head is None or head.ownership.owner != self.order.site or _is_within(period, self.stepped_at, now):
             return
         self.stepped_at = now
+        stored = store.read(Standbys)
         is_new = self._standbys is None and log.has_created_archive
-        self._standbys = store.read(Standbys) or Standbys(written_at=now)
+        was_emptied = stored is None and self._standbys is not None and self._standbys.are_required
+        is_new |= was_emptied and store.read(Heartbeat) is None
+        self._standbys = stored or Standbys(written_at=now)
         if is_new:
             self._standbys.are_required = True
             store.write(self._standbys)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ccf_operator.api.base import MalformedTxID
@@ -171,13 +171,14 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     key = _select_service(annotated, decision)
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
-    adopted, counters = adoption.adopted, adoption.counters
-    adopted.possible_loss = _lost_later_services(context, key, recoveries)
+    adopted = adoption.adopted.model_copy(update={"possible_loss": _lost_later_services(context, key, recoveries)})
+    counters = adoption.counters.model_copy()
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
         counters.next_attempt = max(counters.next_attempt, recoveries + GAP)
     volumes = ", ".join(sorted(name for name, known in annotated.items() if known.service_key == key))
     message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
-    return adoption, join_sentences(message, *describe_backups(adopted.backups or {}))
+    message = join_sentences(message, *describe_backups(adopted.backups or {}))
+    return replace(adoption, adopted=adopted, counters=counters), message
 
 
 def adoption_of(
@@ -208,7 +209,7 @@ def adoption_of(
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
         adopted=adopted,
-        counters=counters_above_all_seen(context).model_copy(),
+        counters=counters_above_all_seen(context),
     )
 
 

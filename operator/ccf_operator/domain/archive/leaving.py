@@ -36,7 +36,7 @@ def closing_pod(context: ReadOnlyContext) -> ArchivePod | None:
     except ValueError:
         return None
     how = Absence.STOPPED if closing.location == site.location else Absence.MOVED
-    settings.site = departed_name(settings.site, how)
+    settings = settings.model_copy(update={"site": departed_name(settings.site, how)})
     return archive_pod(
         context, Task.CLAIM, settings, attempt=status.counters.next_attempt, service=status.service.public_key
     )

@@ -49,7 +49,8 @@ def memory_of_volumes(context: ReadOnlyContext) -> ArchiveMemory | None:
 
 def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
     """Return the memory for a status that has none, such as one from release 0.3.0."""
-    memory, archive = ArchiveMemory(location=site.location), context.observation.archive
+    memory = ArchiveMemory(location=site.location)
+    archive = context.observation.archive
     attempt = context.status.attempt
     if site.role is SiteRole.SUPERSEDED:
         memory.active_site, memory.epoch = site.active_site or "unnamed", site.epoch or 0

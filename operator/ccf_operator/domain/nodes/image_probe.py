@@ -104,6 +104,7 @@ def _probed_by_standby(context: ReadOnlyContext, known: ImageRecord) -> ImageRec
     found = _apply_probe_result(context.observation, ImageRecord(image=known.image, at=known.asked_again_at), pod)
     if found.version is None and found.problem is None:
         return known
+    found = found.model_copy(update={"probed_with": probe_digest(context.spec)})
     ended = _own_exit(pod, context.now) if pod is not None else None
     if pod is not None and pod.ccf.running and context.spec.ccf_version is not None:
         found.problem = ImageProblem.SAYS_NOTHING  # Its command may ignore --version.
@@ -112,7 +113,6 @@ def _probed_by_standby(context: ReadOnlyContext, known: ImageRecord) -> ImageRec
     elif ended.reason == "StartError":
         found.problem = ImageProblem.NOT_STARTED
     found.version = found.version or known.version
-    found.probed_with = probe_digest(context.spec)
     return found
 
 

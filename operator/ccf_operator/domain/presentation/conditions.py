@@ -391,8 +391,6 @@ def _health(status: NetworkStatus, *, missing: bool) -> Health:
     health = health_of(status.phase, status.reason)
     if health is Health.PERSON or (status.reason == Reason.RESTORING and source_result(status) is SearchResult.FAILED):
         return Health.PERSON
-    if status.promotion is not None and status.promotion.problem is not None:
-        return Health.PERSON
     if status.reason == Reason.PROMOTING and status.required_action is not None:
         return Health.PERSON
     if _members_are_asked(status):

@@ -13,6 +13,7 @@ from ccf_operator.domain.archive.standby import (
     describe_silence,
     followers,
     host_problem,
+    is_archive_damaged,
     promotion_claim,
     silent_since,
     standby_failure,
@@ -58,6 +59,12 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
         text = f"No volume has caught up with the archive of site {site.active_site}."
     message = Message(text).with_details(next(_problems(context), None), *_ignored_settings(context))
     message = _add_lost_volumes(context, message)
+    if is_archive_damaged(context):
+        step = Step(
+            "Correct the destination, restore the archive's objects, or wait for the active site to repair them. If "
+            "that site is lost too, keep the PVCs. The runbook shows how to recover from a standby's volumes."
+        )
+        return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
     failures = [standby_failure(context, follower) for follower in followers(context).values()]
     if reason is Reason.PROMOTING and failures and all(failures):
         step = Step("Resolve this problem. If the volumes are full, increase spec.storage.size. The operator retries.")

@@ -234,7 +234,7 @@ def archive_unreachable() -> Observation:
 
 def switchover(*, outage: bool = False) -> Observation:
     site = active_site()
-    site.switch_over("west")
+    site.switch_over_unchecked("west")
     reconcile_until(site, lambda: site.status.attempt)
     site.connection.is_down = outage
     return blocked(site)

@@ -38,6 +38,17 @@ def _script(start: str, *steps: str | tuple[str, int, int]) -> Script:
     return Script(start, event_sequence(*steps))
 
 
+def test_standby_can_be_deleted_while_its_claim_fails() -> None:
+    assert replay(_script("west follows", ("store outage", WEST, 0), "failover", "run", ("recreate network", WEST, 0)))
+
+
+def test_switchover_needs_an_acknowledgement_after_the_bucket_was_emptied() -> None:
+    script = _script("west follows a copy", "empty bucket", "pause", "run", "switchover", "run")
+    sites = start_of(script)
+    apply_events(sites, script.events)
+    assert [decision.state for decision in sites.sites[EAST].decisions] == ["Refused"]
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)

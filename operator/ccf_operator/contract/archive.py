@@ -55,7 +55,8 @@ class KnownArchive(ApiModel):
     owners: tuple[str, ...] = ()
     epoch: int = 0
     recovery_count: int = 0
-    """A location whose ledger was recovered fewer times is older."""
+    is_familiar: bool = False
+    """Whether the site knows the archive from this location. Anywhere else, a ledger with fewer recoveries is older."""
     active_site: str | None = None
     """The site that this one follows."""
     has_archived: bool = False

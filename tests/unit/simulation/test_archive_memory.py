@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.site_status import Promotion, SiteRole
+from ccf_operator.api.spec import Recovery
 from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.contract.archive import Result
 from ccf_operator.domain.effects import RememberArchive
@@ -293,7 +294,8 @@ def test_claim_on_an_ancestor_at_another_location_stops_no_service():
     assert health(west) == SERVING, west.status.message
 
 
-def test_standby_takes_over_after_archiving_has_stopped_and_resumed_elsewhere():
+@pytest.mark.parametrize("elsewhere", [False, True])
+def test_standby_takes_over_after_archiving_has_resumed_in_an_empty_location(elsewhere):
     east, west = sites()
     for _ in range(2):
         kill(east)
@@ -304,8 +306,10 @@ def test_standby_takes_over_after_archiving_has_stopped_and_resumed_elsewhere():
     change(east, standby=None)
     assert run(run(east)).status.archive is None
     east.archive = archive
-    move(east, west, to=Bucket())
+    east.bucket.objects.clear()
+    move(east, west, to=Bucket() if elsewhere else east.bucket)
     ledger = commit(east)
+    run(west, after=60)
     fence(east)
     west.fail_over("east")
     assert_recovers(west, ledger)
@@ -332,3 +336,60 @@ def test_new_address_of_the_same_bucket_does_not_close_the_archive():
         assert Connection(east.bucket).open_log().refresh().ownership.owner.departure is None
     kill(east)
     reconcile_until(east, lambda: is_awaiting_members(east))
+
+
+def test_waiting_recovery_without_a_site_obeys_a_takeover():
+    old = active_site(None, 1)
+    change(old, recovery=Recovery(mode="Manual"))
+    kill(old)
+    reconcile_until(old, lambda: old.status.reason == "ApprovalRequired")
+    log = Connection(old.bucket).open_log()
+    order = failover().model_copy(update={"fenced_epoch": log.refresh().ownership.epoch})
+    assert claim(order, log).result is Result.DONE
+    run(old, after=86_400).run_to_completion(rounds=1, decides=True)
+    assert not is_awaiting_members(run(old))
+    assert old.role == "Superseded"
+
+
+def test_older_bucket_of_the_same_active_site_permits_no_failover():
+    east, west = replaced(standby=False)
+    commit(west)
+    before = dict(east.bucket.objects)
+    fence(west)
+    run(run(east)).fail_over("west")
+    east.run_to_completion(rounds=6)
+    ledger = commit(east)
+    fence(east)
+    run(run(west)).fail_over("east")
+    assert_recovers(west, ledger)
+    run(west)
+    run(run(east))
+    fence(west)
+    east.bucket.objects = before
+    for _ in range(2):
+        run(east, after=60).fail_over("west")
+        assert_stays_down(east, "NotFollowing")
+
+
+@pytest.mark.parametrize(("standby", "reason"), [(False, "ApprovalRequired"), (True, "ArchiveUnreachable")])
+def test_recreated_pvcs_and_an_emptied_location_warn_of_a_fork(standby, reason):
+    east, _ = replaced(standby=standby)
+    east.bucket.objects.clear()
+    east.delete_and_apply()
+    for volume in east.cluster.claims.values():
+        volume.annotations = {}
+    run(east).make_requested_decision()
+    assert_stays_down(east, reason)
+    assert "fork" in east.status.message + east.status.next_step
+
+
+def test_restored_backup_is_still_chosen_after_an_expired_failover():
+    east, west = replaced(standby=False)
+    restored = east.status.service.public_key
+    fence(west)
+    annotate(east, None)
+    run(adopt_as_another_network(east, "backup")).connection.is_down = True
+    east.fail_over("west")
+    run(run(east), after=3700).heal()
+    run(run(east, after=30)).fail_over("west")
+    assert run(run(east), after=30).status.attempt.base_service == restored

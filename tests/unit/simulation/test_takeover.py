@@ -5,7 +5,9 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.decision import Action
+from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import Task
+from ccf_operator.contract.backup_report import Failure
 from unit.simulation.bucket_model import Connection, Upload
 from unit.simulation.scenarios import is_awaiting_members, reconcile_until
 from unit.simulation.site_steps import (
@@ -135,3 +137,14 @@ def test_network_with_a_failed_claim_is_not_stalled_while_it_is_deleted():
     run(west).deleting = True
     west.reconcile()
     assert "Stalled" not in health(west)
+
+
+def test_failed_read_of_the_heartbeat_does_not_let_a_claim_through(monkeypatch):
+    def send(method, path):
+        if "heartbeat" in path:
+            raise StoreFailed(Failure.STORE_UNREACHABLE, "The connection was reset.")
+
+    east, west = sites()
+    monkeypatch.setattr(west.connection, "send", send)
+    west.fail_over("east")
+    assert (run(west).role, run(east).role) == ("Promoting", "Active")

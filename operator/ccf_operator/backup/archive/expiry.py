@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from datetime import datetime, timedelta
 
 from ccf_operator.backup.archive import rules
@@ -40,7 +40,7 @@ def hold_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport | None:
 
 def _served_at(log: ArchiveLog) -> datetime | None:
     """Return the owner's last confirmation. One failed read does not end a watch."""
-    with suppress(StoreFailed):
+    with suppress(StoreFailed) if log.watched else nullcontext():
         heartbeat = log.signals.read(Heartbeat)
         if heartbeat and log.head and heartbeat.owner == log.head.ownership.owner.uid:
             return heartbeat.served_at

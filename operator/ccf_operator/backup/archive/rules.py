@@ -63,10 +63,13 @@ def check_known(head: Head | None, order: ArchiveOrder) -> None:
             raise WrongArchive(_FOREIGN)
     else:
         found = head.ownership
-        # The epoch starts again if the followed site stops archiving and resumes elsewhere.
-        has_earlier_owner = found.open_epoch < known.epoch and found.active_site != known.active_site
-        has_ancestor = head.recovery_count < known.recovery_count and bool(known.owners or not found.awaits_service)
-        if has_earlier_owner or (has_ancestor and not is_owner(head, order)):
+        has_ancestor = head.recovery_count < known.recovery_count
+        # The epoch starts again if the followed site stops archiving and resumes in an empty location.
+        may_have_resumed = found.active_site == known.active_site and not has_ancestor
+        # A failover can replace a site before it has archived its latest service.
+        may_have_replaced = known.is_familiar or (found.awaits_service and not known.owners)
+        has_earlier_owner = found.open_epoch < known.epoch and not may_have_resumed
+        if has_earlier_owner or (has_ancestor and not may_have_replaced and not is_owner(head, order)):
             raise WrongArchive(_OLDER)
 
 

@@ -69,7 +69,7 @@ def claim_pod(context: ReadOnlyContext) -> ArchivePod:
         service=attempt.base_service,
         tx_id=attempt.winner.tx_id if attempt.winner is not None and site_name(context) else None,
     )
-    return repeated(context, found) if site_name(context) else found
+    return repeated(context, found)
 
 
 def is_just_promoted(context: ReadOnlyContext) -> bool:
@@ -108,8 +108,7 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
         claim.state, claim.tx_id = ClaimState.CONFIRMED, context.status.archive.tx_id
         return claim
     pod = closing_pod(context) or claim_pod(context)
-    valid_for = VALID_FOR if site_name(context) else timedelta.max
-    if (report := pod.final) is not None and pod.done_at is not None and now - pod.done_at <= valid_for:
+    if (report := pod.final) is not None and pod.done_at is not None and now - pod.done_at <= VALID_FOR:
         claim.state, claim.since, claim.problem = ClaimState.CONFIRMED, pod.done_at, None
         if report.service == attempt.base_service:
             claim.tx_id = report.tx_id
@@ -119,7 +118,7 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
     if (last := context.observation.archive) is not None and last.service == attempt.base_service:
         claim.tx_id = claim.tx_id or last.tx_id
     claim.problem = failure_of(context, pod) or claim.problem
-    if claim.state is ClaimState.CONFIRMED and now - claim.since > valid_for:
+    if claim.state is ClaimState.CONFIRMED and now - claim.since > VALID_FOR:
         claim.state, claim.since = ClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
     is_retry = pod.pod is not None and pod.pod.created_at - claim.since > ARCHIVE_RETRY

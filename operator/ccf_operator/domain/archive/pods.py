@@ -119,15 +119,21 @@ def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArc
     status = context.status
     memory = (status.archive.memory if status.archive is not None else None) or ArchiveMemory()
     left_in = next((it.epoch for it in memory.others if it.location == where and site.departure), None)
-    # Where a site has owned the archive, a failover can replace it before it has archived its latest service.
+    has_archived = memory.owned_service is not None or (was_site(context) and not memory.owners)
     is_familiar = bool(memory.owners) and (where == memory.location or left_in is not None)
     return KnownArchive(
         owners=tuple(memory.owners),
         epoch=memory.epoch if left_in is None else left_in,
-        recovery_count=0 if is_familiar else max(memory.recovery_count, status.service.recovery_count),
+        recovery_count=max(memory.recovery_count, status.service.recovery_count),
+        is_familiar=is_familiar,
         active_site=memory.active_site,
-        has_archived=memory.owned_service is not None and (is_familiar or site.departure is None),
+        has_archived=has_archived and (is_familiar or site.departure is None),
     )
+
+
+def was_site(context: ReadOnlyContext) -> bool:
+    """Return whether the spec shows that adopted volumes come from a site. Old or recreated PVCs remember nothing."""
+    return context.status.adopted is not None and not context.status.adopted.backups and bool(context.spec.standby)
 
 
 def location_of(pod: PodView) -> str | None:

@@ -39,7 +39,8 @@ def local_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, V
         return {}
     annotated = annotations_of(claim for claim in orphaned_claims(context) if not claim.deleting)
     latest = max(annotated.values(), key=lambda it: it.recovery_count, default=None)
-    if latest is None or latest.backup is None or followers(context):
+    is_following = followers(context) and (context.spec.standby or promotion.lossless)
+    if latest is None or latest.backup is None or is_following:
         continuing = (it for name, it in annotated.items() if _continues(context, promotion, name, it))
         latest = max(continuing, key=lambda it: it.recovery_count, default=None)
     return {name: it for name, it in annotated.items() if latest and it.service_key == latest.service_key}

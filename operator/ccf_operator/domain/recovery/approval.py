@@ -138,7 +138,8 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         unread_archive(attempt),
         *_newer_volumes(context),
     ]
-    if attempt.claim is None and not attempt.configuration and not _restored_backups(context):
+    is_archived = attempt.claim is not None and attempt.claim.tx_id is not None
+    if not is_archived and not attempt.configuration and not _restored_backups(context):
         parts.append("If the network had a standby that has taken over, this recovery forks the ledger.")
     if isinstance(verdict := _judge_standing(context, best, assessment), NotCovered):
         parts += ["The standing approval does not apply.", verdict.why]

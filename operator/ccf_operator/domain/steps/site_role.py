@@ -18,7 +18,7 @@ from ccf_operator.domain.archive.memory import (
     memory_of_volumes,
     revised,
 )
-from ccf_operator.domain.archive.pods import location_digest, site_name
+from ccf_operator.domain.archive.pods import location_digest, site_name, was_site
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.pending_events import Event
 
@@ -68,8 +68,7 @@ def update_role(draft: Draft, *, has_primary: bool) -> None:
     if is_serving:
         status.counters.next_attempt = attempt_above_claims(draft)
     takeover = find_takeover(draft)
-    was_site = status.adopted is not None and draft.spec.standby  # Volumes of release 0.3.0 remember nothing.
-    if status.archive is None and not (name or was_site or takeover):
+    if status.archive is None and not (name or was_site(draft) or takeover):
         return
     site = status.archive = status.archive or SiteStatus(role=SiteRole.ACTIVE, site=name, active_site=name)
     remember(draft, site)

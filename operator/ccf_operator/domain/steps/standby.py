@@ -126,7 +126,12 @@ def _read_followers(draft: Draft, site: SiteStatus) -> None:
     if promotion is None and not any(one.pod for one in followers):  # The next ones may read another archive.
         site.epoch = None
     latest = standby.latest_ownership(one.latest for one in followers)
-    if latest is None or latest.owner.name is None or latest.epoch < (site.epoch or 0):
+    if latest is None or latest.owner.name is None:
+        return
+    # A lower epoch is a late report, unless the active site has stopped archiving and resumed in the emptied location.
+    has_resumed = promotion is None and latest.active_site == site.active_site and not latest.is_recovering
+    has_resumed &= site.absence is Absence.STOPPED or (site.memory is not None and latest.epoch < site.memory.epoch)
+    if latest.epoch < (site.epoch or 0) and not (has_resumed and standby.working_reports(draft)):
         return
     is_own = latest.owner.uid == draft.uid and latest.handed_to is None
     if promotion is not None:

@@ -5083,6 +5083,9 @@ spec:
                       txID:
                         description: Internal.
                         type: string
+                      epoch:
+                        description: Internal.
+                        type: integer
                       laterService:
                         description: Internal.
                         type: string

@@ -86,6 +86,8 @@ class ArchiveOrder(ApiModel):
     versions: LedgerVersions | None = None
     fenced_epoch: int | None = None
     """The epoch in which an administrator confirmed that the owner is fenced."""
+    ends_epoch: int = -1
+    """An epoch of the site's own that the claim must end, so that no earlier Failover decision applies."""
     fenced_at: datetime | None = None
     """When the administrator confirmed that."""
     has_unusable_image: bool = False

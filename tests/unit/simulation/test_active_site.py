@@ -16,6 +16,7 @@ from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.backup.archive.records import Head
 from ccf_operator.contract import archive
 from ccf_operator.contract.archive import ArchiveOrder, Result, Task
+from ccf_operator.contract.backup_order import Location
 from ccf_operator.domain.effects import RunArchivePod
 from ccf_operator.domain.governance.endpoint import service_for_members
 from unit.simulation.archive_pods import read_ledger
@@ -43,7 +44,9 @@ def head_of(site: Site) -> Head:
 
 def claim_as_west(site: Site, *, fenced: bool = True) -> Result:
     order = ArchiveOrder.model_construct(
-        site=archive.Site(uid="uid-west", name="west"), fenced_epoch=head_of(site).ownership.epoch if fenced else None
+        location=Location("default/bank", "ledgers"),
+        site=archive.Site(uid="uid-west", name="west"),
+        fenced_epoch=head_of(site).ownership.epoch if fenced else None,
     )
     return claim(order, Connection(site.bucket).open_log()).result
 
@@ -76,7 +79,7 @@ def answer(site: Site) -> tuple[str | None, str]:
 # The claim
 
 
-def test_recovery_claims_once_and_archives_the_recovered_service() -> None:
+def test_recovery_claims_before_and_after_its_choice_and_archives_the_recovered_service() -> None:
     site = running()
     epoch = head_of(site).ownership.epoch
     kill(site)
@@ -85,7 +88,7 @@ def test_recovery_claims_once_and_archives_the_recovered_service() -> None:
         wait(site, 1)
         assert is_awaiting_members(site)
     assert_reopens(site)
-    assert (head_of(site).ownership.epoch, head_of(site).service) == (epoch + 1, site.status.service.public_key)
+    assert (head_of(site).ownership.epoch, head_of(site).service) == (epoch + 2, site.status.service.public_key)
     assert [pod.task for pod in site.archive_pods.values()] == [Task.ARCHIVE]
 
 

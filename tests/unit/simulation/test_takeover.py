@@ -5,15 +5,17 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.decision import Action
+from ccf_operator.api.spec import Recovery
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import Task
 from ccf_operator.contract.backup_report import Failure
-from unit.simulation.bucket_model import Connection, Upload
+from unit.simulation.bucket_model import Bucket, Connection, Upload
 from unit.simulation.scenarios import is_awaiting_members, reconcile_until
 from unit.simulation.site_steps import (
     adopt_as_another_network,
     assert_follows,
     assert_recovers,
+    assert_stays_down,
     change,
     commit,
     fence,
@@ -148,3 +150,38 @@ def test_failed_read_of_the_heartbeat_does_not_let_a_claim_through(monkeypatch):
     monkeypatch.setattr(west.connection, "send", send)
     west.fail_over("east")
     assert (run(west).role, run(east).role) == ("Promoting", "Active")
+
+
+def test_stuck_failover_does_not_replace_a_recovery_that_has_chosen_its_winner_since():
+    east, west = sites()
+    change(east, recovery=Recovery(mode="Manual"))
+    fence(east)
+    run(east)
+    run(west).paused_tasks = {Task.CLAIM}
+    west.fail_over("east")
+    assert run(west).role == "Promoting"
+    east.decide(Action.APPROVE)
+    reconcile_until(east, lambda: is_awaiting_members(east))
+    west.heal()
+    assert (run(west).role, west.decisions[0].state) == ("Standby", "Refused")
+
+
+def test_handover_is_not_accepted_from_a_copy():
+    east, west = sites()
+    east.switch_over("west")
+    run(run(east))
+    (copy := Bucket()).objects.update(east.bucket.objects)
+    west.change_destination(copy)
+    assert_stays_down(west, "AwaitingTakeover")
+    assert Connection(copy).open_log().refresh().ownership.handed_to == "west"
+
+
+@with_and_without_standby
+def test_failover_warns_of_a_copy_that_was_made_before_the_new_owner_archived(standby):
+    east, west = sites()
+    change(east, standby=standby)
+    fence(east)
+    west.fail_over("east")
+    (copy := Bucket()).objects.update(run(west).bucket.objects)
+    east.change_destination(copy)
+    assert "fork" in str(run(run(east)).status.archive.possible_loss)

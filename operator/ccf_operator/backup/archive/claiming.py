@@ -6,9 +6,10 @@ from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
 from ccf_operator.backup.archive.records import ArchiveDamaged, Claim, Head
-from ccf_operator.backup.archive.signalling import is_written_by_alias
+from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
+from ccf_operator.contract.site_signals import Heartbeat
 
 _RESULTS: dict[type[Exception], Result] = {
     rules.Superseded: Result.SUPERSEDED,
@@ -32,6 +33,8 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
         elif order.site.name is None and order.fenced_epoch is None:
             rules.check_owner(log.refresh(), order)
         else:
+            if order.service is None and order.fenced_epoch is None and is_copy(log.signals.read(Heartbeat), order):
+                raise rules.WrongArchive("The location is a copy of the archive, so only a failover can claim it.")
             log.settle(order, Claim(service=order.service, fenced_epoch=order.fenced_epoch))
     except (StoreFailed, ValueError) as error:
         return describe_error(error, log.head)

@@ -107,7 +107,7 @@ def is_applied(head: Head, order: ArchiveOrder, change: Change) -> bool:
     if isinstance(change, Handover):
         return head.handover == change and not is_owner(head, order)
     is_claimed = head.ownership.is_recovering and head.ownership.owner == order.site
-    is_current = order.attempt <= head.attempt and order.known.epoch <= head.ownership.epoch
+    is_current = order.attempt <= head.attempt and max(order.known.epoch, order.ends_epoch + 1) <= head.ownership.epoch
     return isinstance(change, Claim) and is_claimed and is_current
 
 
@@ -184,7 +184,7 @@ def _check_claim(head: Head, order: ArchiveOrder, claim: Claim) -> bool:
         check_owner(head, order)
     if head.ownership.owner.departure is Absence.MOVED:
         raise WrongArchive(_OLDER)
-    return False
+    return head.ownership.is_lossless and is_owner(head, order) and head.attempt == order.attempt
 
 
 def _check_handover(head: Head, order: ArchiveOrder, handover: Handover) -> None:

@@ -102,8 +102,11 @@ class FollowerSignals:
         self._state = state
         self._heartbeat = store.read(Heartbeat)
         self._read_at = now
-        is_copy = self._heartbeat is not None and self._heartbeat.location != _location_digest(self.order)
-        if state is not None and not is_copy and not _is_within(_RETRY, self._refused_at, now):
+        if (
+            state is not None
+            and not is_copy(self._heartbeat, self.order)
+            and not _is_within(_RETRY, self._refused_at, now)
+        ):
             try:
                 self._acknowledge(store, Acknowledgement(at=now, state=state))
             except StoreFailed as error:
@@ -138,13 +141,16 @@ class FollowerSignals:
         """Add to a report what the heartbeat shows about the current owner."""
         read_at = self._read_at
         heartbeat = self._heartbeat
-        if not (read_at and heartbeat and report.ownership) or heartbeat.owner != report.ownership.owner.uid:
+        if not (read_at and heartbeat and report.ownership):
+            return report
+        is_current = heartbeat.owner == report.ownership.owner.uid
+        if not (is_current or report.ownership.is_recovering):
             return report
         archived_at = report.archived_at or heartbeat.current_at
         if archived_at - heartbeat.written_at > 3 * PERIOD:
             return report  # The owner archives without heartbeats, as it does after a rollback to release 0.3.0.
-        report.served_at = heartbeat.served_at
-        report.is_copy = heartbeat.location != _location_digest(self.order)
+        report.served_at = heartbeat.served_at if is_current else None
+        report.is_copy = is_copy(heartbeat, self.order)
         heard_at = max(archived_at, heartbeat.current_at)
         if report.ownership.owner.name is not None and read_at - heard_at > SILENCE:
             report.silent_since = heard_at
@@ -157,7 +163,12 @@ def _is_within(period: timedelta, earlier: datetime | None, now: datetime) -> bo
 
 def _location_digest(order: ArchiveOrder) -> str:
     """Identify a location without its endpoint, because two sites can reach one bucket at different addresses."""
-    return digest([order.location.bucket, order.location.prefix])
+    return digest([order.location.bucket, order.location.prefix.strip("/")])
+
+
+def is_copy(heartbeat: Heartbeat | None, order: ArchiveOrder) -> bool:
+    """Return whether the objects at the order's location were copied from another."""
+    return heartbeat is not None and heartbeat.location != _location_digest(order)
 
 
 def is_written_by_alias(store: SignalStore, order: ArchiveOrder) -> bool:

@@ -1,8 +1,7 @@
 """Rules for the claim, with which a recovery attempt makes sure that no other site has taken over (rules 33 and 34).
 
-A failover can override a claim while this site is cut off. The attempt therefore repeats its claim, which changes
-nothing in the archive, after it has chosen a winner and then periodically. Without a site, the pod only reads the end
-of the archive.
+A failover can override a claim while this site is cut off. The attempt therefore claims a new epoch after it has chosen
+a winner, and then checks it periodically. Without a site, the pod only reads the owner and the end of the archive.
 """
 
 from __future__ import annotations
@@ -65,6 +64,7 @@ def claim_pod(context: ReadOnlyContext) -> ArchivePod:
         context,
         Task.CLAIM,
         only_reads=claim_obstacle(context) is not None,
+        ends_epoch=attempt.claim.epoch if attempt.claim and attempt.claim.epoch is not None else -1,
         attempt=attempt.number,
         service=attempt.base_service,
         tx_id=attempt.winner.tx_id if attempt.winner is not None and site_name(context) else None,

@@ -112,6 +112,8 @@ def standby_failure(context: ReadOnlyContext, one: ArchivePod) -> str | None:
         return host_problem(context, one) or failure_of(context, one)
     if ownership.owner.name is None:
         return "The active site's CCFArchive has no spec.site, so no standby can take over."
+    if one.latest.is_copy and context.status.promotion is None:
+        return "The location is a copy, to which the active site has not written. Correct spec.destination."
     return (
         failure_of(context, one)
         or name_conflict(ownership, site_name(context), context.uid)

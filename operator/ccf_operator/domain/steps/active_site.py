@@ -70,6 +70,7 @@ def repeat_claim(draft: Draft) -> None:
     claim = draft.attempt.claim
     if claim is not None and claim.state is ClaimState.CONFIRMED and site_name(draft):
         claim.state, claim.since, claim.problem = ClaimState.PENDING, draft.now, None
+        claim.epoch = site.memory.epoch if (site := draft.status.archive) and site.memory else None
 
 
 def hold_choice(draft: Draft) -> AttemptState | None:

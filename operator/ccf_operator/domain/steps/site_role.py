@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.site_status import ArchiveMemory, OpenLocation, Promotion, SiteRole, SiteStatus
+from ccf_operator.api.site_status import Absence, ArchiveMemory, OpenLocation, Promotion, SiteRole, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.domain.archive.archiver import attempt_above_claims
 from ccf_operator.domain.archive.claim import describe_takeover, find_takeover, proof_of_ownership
@@ -138,6 +138,8 @@ def _give_way(draft: Draft, site: SiteStatus, report: ArchiveReport, location: s
     was_switching = attempt is not None and attempt.is_handing_over
     record_owner(site, found)
     site.role, site.superseded_at = SiteRole.SUPERSEDED, draft.now
+    if (memory := remember(draft, site)).owners and location not in (None, memory.location):
+        site.absence = site.absence or Absence.SILENT  # The location may be a copy.
     site.location = location or site.location or location_digest(draft)
     site.handed_over = is_own_handover or (was_switching and found.is_lossless) or None
     site.tx_id = report.tx_id if is_own_handover else None

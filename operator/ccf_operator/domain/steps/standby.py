@@ -148,7 +148,7 @@ def _read_followers(draft: Draft, site: SiteStatus) -> None:
         site.absence = site.absence or Absence.SILENT
     if (report := next((it for it in reports if it.error is None and it.tx_id is not None), None)) is not None:
         remember(draft, site, location=site.location, active_site=latest.active_site, **identity_in(report))
-    if standby.is_archive_damaged(draft):
+    if standby.is_archive_damaged(draft) or site.absence is Absence.COPIED:
         return
     if latest.handed_to == site.site:
         promote(draft, Promotion(from_site=latest.owner.name))

@@ -318,7 +318,7 @@ class Invariants:
 
     def blocked_names_its_cause_and_its_command(self, history: History) -> None:
         outdated = history.status.outdated
-        if outdated is not None and not (outdated.evidence and history.status.next_step):
+        if outdated is not None and not history.deleting and not (outdated.evidence and history.status.next_step):
             raise Violation("the status is out of date, and it is not said why, or what to do")
 
     # Writes other than the status

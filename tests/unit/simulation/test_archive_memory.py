@@ -393,3 +393,12 @@ def test_restored_backup_is_still_chosen_after_an_expired_failover():
     run(run(east), after=3700).heal()
     run(run(east, after=30)).fail_over("west")
     assert run(run(east), after=30).status.attempt.base_service == restored
+
+
+def test_service_that_was_opened_without_a_claim_is_not_stopped_by_its_own_predecessor():
+    east, _ = sites()
+    archive = east.archive
+    east.archive = None
+    adopt_as_another_network(east, "copy").run_to_completion(rounds=5, decides=True)
+    east.archive = archive
+    assert health(run(run(east))) == SERVING

@@ -185,3 +185,15 @@ def test_failover_warns_of_a_copy_that_was_made_before_the_new_owner_archived(st
     (copy := Bucket()).objects.update(run(west).bucket.objects)
     east.change_destination(copy)
     assert "fork" in str(run(run(east)).status.archive.possible_loss)
+
+
+def test_possible_loss_is_still_reported_if_an_old_status_interrupts_a_failover():
+    east, west = sites()
+    fence(east)
+    west.fail_over("east")
+    reconcile_until(west, lambda: west.status.attempt)
+    before = west.status
+    reconcile_until(west, lambda: west.status.attempt.winner)
+    west.restore_status(before)
+    west.run_to_completion(rounds=8, decides=True)
+    assert west.status.service.approved_loss is not None

@@ -45,7 +45,10 @@ def is_owner(head: Head, order: ArchiveOrder) -> bool:
 
 
 def _is_unrelated(head: Head, order: ArchiveOrder) -> bool:
-    own = order.site.uid, *order.former_uids, *order.known.owners
+    # A service that an administrator opened on copied volumes keeps running until the archive is claimed again.
+    may_be_serving = order.node is not None or order.site.departure is not None
+    is_unchanged = head.ownership.open_epoch <= order.known.epoch
+    own = order.site.uid, *order.former_uids, *(() if may_be_serving and is_unchanged else order.known.owners)
     return head.owners.isdisjoint(own) and order.service not in (None, *head.services)
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
+from ccf_operator.api.site_status import SiteRole
 from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes
 from ccf_operator.domain.cluster.used_numbers import (
     counters_above_all_seen,
@@ -70,6 +71,8 @@ def reset_status(draft: Draft, why: str) -> None:
     status.prior_networks, status.fallback, status.current_revision = [], None, None
     status.paused, status.join_failures, status.adopted = None, None, None
     status.outdated = None
+    if status.archive is not None and status.archive.role is SiteRole.ACTIVE:
+        status.archive.promotion = None  # Its announced loss was part of `status.adopted`.
 
 
 def _write_rebuilt_status(draft: Draft, rebuilt: RebuiltStatus) -> None:

@@ -16,7 +16,7 @@ from ccf_operator.cli.cluster import waiting
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.cluster.network import archive_of
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.preflight.archive import judge_archive
+from ccf_operator.cli.preflight.archive import judge_archive, judge_standby
 from ccf_operator.cli.preflight.findings import Refused
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.contract.archive import Task
@@ -86,6 +86,16 @@ def test_failover_states_the_loss_and_prints_the_claimed_end(sites, capsys):
     output = capsys.readouterr()
     assert json.loads(output.out)["txID"] == str(sites["west"].status.archive.tx_id)
     assert loss in " ".join(output.err.partition("Created")[0].split())
+
+
+def test_failover_and_check_warn_of_a_standby_whose_image_is_not_proven(sites, capsys):
+    west = sites["west"]
+    assert judge_standby(west.status) == []
+    west.correct_image("ccf:missing")
+    advance(west, 4)
+    assert len(judge_standby(west.status)) == 1
+    assert run([*FAILOVER, "east", "--context=west", "--dry-run"]) == Exit.DONE
+    assert "ccf:missing" in capsys.readouterr().err
 
 
 def test_failover_fails_if_the_other_site_has_claimed_the_archive(sites, capsys):

@@ -153,6 +153,7 @@ class Archiver:
     def _check_owner(self) -> None:
         if self._clock() - self._checked_at >= OWNER_CHECK_INTERVAL:
             if self._shipper is not None and not self._is_newest_intact(self._shipper):
+                self._say("repairing", why="The newest record of the archive was deleted or replaced.")
                 self._open(self.log.newest)
             if self._shipper is None:
                 self.log.resume(self._known)

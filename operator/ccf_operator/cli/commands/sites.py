@@ -7,6 +7,7 @@ from typing import Annotated
 import typer
 
 from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.site_status import SiteRole
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.arguments.options import DecidingOptions, NetworkName, WaitSeconds, on_cluster
@@ -44,6 +45,10 @@ async def failover(
         *(decisions.site_of(network).possible_loss or ()),
         f"If a CCF node at site {fenced_site} still runs, two services can commit. You can never merge their ledgers.",
     ]
+    if decisions.site_of(network).role is SiteRole.SUPERSEDED:
+        effects.append("This site no longer reads the archive, which may reach further than the TxID shown above.")
+    elif network.status.reason != Reason.FOLLOWING:
+        effects.append(f"This standby is not ready ({network.status.reason}). {network.status.message}")
     question = f"Is site {fenced_site} fenced, and do you accept this loss?"
     await _move(kubectl, network, decision, deciding, effects=effects, question=question, seconds=seconds)
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from ccf_operator.api.archive import ArchiveCondition
 from ccf_operator.api.health import HealthCondition
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Archive
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 
@@ -31,3 +33,10 @@ def judge_archive(spec: CCFNetworkSpec, archive: Archive | Refused | None, *, ha
     result = Result.FAILURE if status.condition(HealthCondition.STALLED) else Result.WARNING
     fix = "See docs/runbooks/archive-and-failover.md."
     return [Finding(READY, result, f"{name} is not ready ({ready.reason}). {ready.message}", fix)]
+
+
+def judge_standby(status: NetworkStatus) -> list[Finding]:
+    """Return a warning if a standby is not ready for a reason that its CCFArchive does not show."""
+    if not status.is_standby or status.reason not in (Reason.PROBING_IMAGE, Reason.IMAGE_REFUSED):
+        return []
+    return [Finding(READY, Result.WARNING, f"The standby is not ready. {status.message}", "Check spec.image.")]

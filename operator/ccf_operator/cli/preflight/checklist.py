@@ -27,7 +27,7 @@ from ccf_operator.cli.cluster.tolerant_reading import known_parts, read_spec, re
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight import confidential, installation, ledgers, members, placement, quota, recovery, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
-from ccf_operator.cli.preflight.archive import judge_archive
+from ccf_operator.cli.preflight.archive import judge_archive, judge_standby
 from ccf_operator.cli.preflight.deletion import check_protection
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.manifest import Manifest
@@ -207,6 +207,7 @@ class Checklist:
             *await check_protection(self.cluster, raw, stored),
             *self._ledgers(network, status, backups),
             *judge_archive(spec, archive, has_site=status.archive is not None),
+            *judge_standby(status),
         ]
 
     async def _dry_runs(

@@ -17,7 +17,7 @@ _PROBLEMS = {
     StandbyState.BEHIND: "has not caught up with the archive",
     StandbyState.UNUSABLE_IMAGE: "has not shown that its image can recover the service",
 }
-_ADVICE = "Check that it is Ready and may write to the bucket. A change can take 90 seconds to arrive here."
+_ADVICE = "Check that it has spec.standby, is Ready and may write to the bucket. A change takes up to 90 seconds."
 
 
 def standby_obstacle(context: ReadOnlyContext, standbys: Standbys, to_site: str) -> str | None:
@@ -31,7 +31,7 @@ def standby_obstacle(context: ReadOnlyContext, standbys: Standbys, to_site: str)
     missing = f"No standby named {to_site} has acknowledged the archive"
     if others := sorted(fresh - {site_name(context)}):
         return f"{missing}, but {others[0][:63]} has. {_ADVICE}"
-    return f"{missing}, which needs operator 0.4.0 or later. {_ADVICE}" if standbys.are_required else None
+    return f"{missing}. {_ADVICE} It also needs operator 0.4.0 or later." if standbys.are_required else None
 
 
 def standby_warning(context: ReadOnlyContext, to_site: str) -> str | None:

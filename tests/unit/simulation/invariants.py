@@ -362,6 +362,8 @@ class Invariants:
         status, attempt = history.status, history.status.attempt
         if attempt is None or attempt.winner is not None or status.outdated is not None or _is_image_new(history):
             return
+        if status.adopted is not None and status.reason == "ImageRefused":  # An adoption knows no earlier image.
+            return
         known = {record.name for record in status.nodes}
         for candidate in attempt.candidates:
             if candidate.node is not None or candidate.result is not None or candidate.retry_at is not None:

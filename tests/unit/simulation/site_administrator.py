@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.site_status import SiteRole
+from ccf_operator.backup.archive.log import RECORD_PATH
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.observation import DecisionView
 from unit.simulation.bucket_model import Bucket
@@ -206,7 +207,8 @@ class Administrator:
             if turn < 6:
                 break
         for bucket, objects in self.deleted_objects.items():
-            bucket.objects = objects | bucket.objects
+            if not any(map(RECORD_PATH.fullmatch, bucket.objects)):
+                bucket.objects = objects | bucket.objects
         for site in sites.sites:
             self.apply_archive(site, sites.invariants.latest_location)
 

@@ -12,7 +12,18 @@ from typing import TYPE_CHECKING
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.backup.archive import records
 from ccf_operator.backup.archive.records import Claim, Handover
-from unit.simulation.ccf_model import OPEN, Entry, Log, Process, previous_service, read_lineage, service_of, status_of
+from unit.simulation.ccf_model import (
+    OPEN,
+    Entry,
+    Log,
+    Process,
+    has_opened,
+    previous_service,
+    read_lineage,
+    recoveries_in,
+    service_of,
+    status_of,
+)
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.member_endpoint import requested_service
 from unit.simulation.site_history import Site
@@ -92,6 +103,7 @@ class SiteInvariants:
         """For each recovered service, what its site's volumes and archive held when the operator chose it."""
         self._hindered: set[Site] = set()
         """The sites whose current recovery has met a fault that can put a ledger out of reach."""
+        self._was_warned = False
         self._were_apart = False
         """Whether the sites have ever lacked a common location. Until then, no warning excuses a fork."""
 
@@ -107,6 +119,7 @@ class SiteInvariants:
         sites = self._sites
         self._were_apart |= len(set(map(sites.location, sites.sites))) > 1
         self._read_uploads()
+        self.may_fork |= self._was_warned and self._were_apart
         for site in sites.sites:
             self._record_faults(site)
             self._check_offer(site)
@@ -132,7 +145,7 @@ class SiteInvariants:
     def _record_takeover(self, site: Site) -> None:
         if failovers := self._failovers[site.name]:
             self.promoted = site
-            self.may_fork |= self._were_apart and any("fork" in consent.text for consent in failovers)
+            self._was_warned |= any("fork" in consent.text for consent in failovers)
             self._consents += failovers
             failovers.clear()
             self._sites.note(site, "failover claimed")
@@ -183,7 +196,11 @@ class SiteInvariants:
     def _check_successor(self, site: Site, ledger: Log) -> None:
         """Check a service that the members are asked to open, or have opened."""
         running = {
-            service_of(process.log) for process in self._sites.other(site).ccf.processes.values() if process.alive
+            service_of(process.log)
+            for process in self._sites.other(site).ccf.processes.values()
+            if process.alive
+            # A new, unopened service can get the key of the first one, because the model derives keys from names.
+            if recoveries_in(process.log) or has_opened(process.log)
         }
         if (running - self.unfenced) & {*self._offered, *self._seen}:
             raise self._fork(f"fork: {site.name} offers a service while the other site has one")

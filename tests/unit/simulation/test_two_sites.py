@@ -49,6 +49,20 @@ def test_switchover_needs_an_acknowledgement_after_the_bucket_was_emptied() -> N
     assert [decision.state for decision in sites.sites[EAST].decisions] == ["Refused"]
 
 
+def test_status_from_the_middle_of_a_failover_does_not_stop_its_service() -> None:
+    assert replay(_script("west has replaced east", ("restore status", 3, 3)))
+
+
+def test_superseded_site_says_how_to_prove_that_its_nodes_have_terminated() -> None:
+    steps = ("restore cluster", 4, 6), ("advice", 10, 2), ("restore cluster", 5, 2)
+    assert replay(_script("east follows", *steps))
+
+
+def test_takeover_ranks_the_volumes_of_a_restored_standby() -> None:
+    steps = ("any location", 9, 5), ("advice", 7, 2), ("restore cluster", 1, 2), ("failover", 6, 5)
+    assert replay(_script("east is switching over", *steps))
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)

@@ -16,7 +16,8 @@ from ccf_operator.domain.adoption.volume_scan import is_scanned, scan_failure
 from ccf_operator.domain.archive.memory import memory_changes, memory_on
 from ccf_operator.domain.archive.standby import finished_volumes, followers, has_node_pods
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView
+from ccf_operator.domain.observation import ClaimView, annotation_on
+from ccf_operator.model.labels import NETWORK_UID
 
 FOLLOWER_GRACE = timedelta(seconds=10)
 """How long after its claim a promotion waits for further followers. Each saves a joiner its download."""
@@ -56,11 +57,17 @@ def _continues(context: ReadOnlyContext, promotion: Promotion, volume: str, ledg
 
 
 def unscanned_volumes(context: ReadOnlyContext) -> list[ClaimView]:
-    """Return the local volumes on which the members may have opened a later service than the annotation shows."""
-    if (promotion := context.status.promotion) is None or not context.status.is_standby:
+    """Return the local volumes that may have a later service than is annotated, and those of an earlier standby."""
+    promotion = context.status.promotion
+    if promotion is None or promotion.claimed_at is None or not context.status.is_standby:
         return []
-    claims = (context.observation.claims[name] for name in local_volumes(context, promotion))
-    return [claim for claim in claims if not is_scanned(claim)]
+    local = local_volumes(context, promotion)
+
+    def was_follower(claim: ClaimView) -> bool:
+        is_foreign = claim.labels.get(NETWORK_UID) != context.uid
+        return is_foreign and annotation_on(claim) is None and memory_on(claim) is not None
+
+    return [it for it in orphaned_claims(context) if (it.name in local or was_follower(it)) and not is_scanned(it)]
 
 
 def volumes_to_recover(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:

@@ -8,6 +8,8 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.archive.archiver import has_service_to_archive
 from ccf_operator.domain.archive.claim import describe_takeover
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.termination import may_be_running
+from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -44,6 +46,11 @@ def superseded(context: ReadOnlyContext) -> Message:
         Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over."),
         command=follow,
     )
+    if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
+        first = Step("All nodes must terminate first. If they do not, continue below.")
+        advice = for_person(
+            ActionKind.FIX_INPUTS, *advice.steps, first, *advise_on_machines(context, running), command=follow
+        )
     message = Message(describe_takeover(site)).with_advice(advice)
     return message.with_details("This site stops its nodes, does not recover, and keeps its volumes.", _left(context))
 

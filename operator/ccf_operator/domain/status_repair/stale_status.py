@@ -109,6 +109,8 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evide
         yield from _check_missing_records(context.status, observed)
         yield from _check_volumes_before_opening(context)
         yield from _check_configuration_nodes(context, observed)
+    else:
+        yield from _check_adopted_volumes(context)
 
 
 # Pods and their ConfigMaps
@@ -235,6 +237,19 @@ def _check_annotations(context: ReadOnlyContext, observed: ServiceView) -> Itera
         if annotation is not None and annotation.network_uid == context.uid:
             for what in _compare_annotation(context.status, record, annotation, observed):
                 yield Evidence(f"PersistentVolumeClaim {record.name}", what)
+
+
+def _check_adopted_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
+    """Detect that this network has already opened a successor of the adopted service."""
+    service = context.status.service
+    for record in context.status.volumes:
+        claim = context.claim(record.name) if record.service == service.public_key else None
+        found = annotation_on(claim) if claim is not None else None
+        if found is None or found.final or found.network_uid != context.uid or found.service_key == record.service:
+            continue
+        if found.recovery_count > service.recovery_count:
+            what = "The annotation shows that the adopted service was already recovered, but the status does not."
+            yield Evidence(f"PersistentVolumeClaim {record.name}", what)
 
 
 def _compare_annotation(

@@ -197,3 +197,18 @@ def test_possible_loss_is_still_reported_if_an_old_status_interrupts_a_failover(
     west.restore_status(before)
     west.run_to_completion(rounds=8, decides=True)
     assert west.status.service.approved_loss is not None
+
+
+def test_waiver_does_not_outlast_the_fencing_of_its_site():
+    east, _ = sites()
+    east.connection.is_down = True
+    fence(east)
+    assert_stays_down(east, "ArchiveUnreachable")
+    east.decide(Action.APPROVE)
+    fence(east)
+    east.pass_time(60)
+    assert run(east).decisions[0].state == "Applied"
+    east.pass_time(60)
+    assert_stays_down(east, "ArchiveUnreachable")
+    east.decide(Action.APPROVE)
+    reconcile_until(east, lambda: is_awaiting_members(east))

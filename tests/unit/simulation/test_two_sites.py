@@ -63,6 +63,11 @@ def test_takeover_ranks_the_volumes_of_a_restored_standby() -> None:
     assert replay(_script("east is switching over", *steps))
 
 
+def test_old_status_in_a_new_network_does_not_hide_a_later_service() -> None:
+    steps = ("switchover", 10, 0), ("run", 6, 6), ("recreate network", 2, 5), ("run", 5, 7), ("restore status", 2, 5)
+    assert replay(_script("east has waived its claim", *steps))
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)
@@ -79,7 +84,7 @@ _MUTATIONS = {
     ),
     "an older location supersedes a site": (
         _script("west has replaced east", ("any location", WEST, 1), "run"),
-        {f"{_RULES}.check_known": lambda *_: None},
+        {f"{_RULES}.check_known": lambda *_: None, f"{_RULES}._is_unrelated": lambda *_: False},
         "healthy service stopped",
     ),
     "volumes forget their archive": (

@@ -134,8 +134,10 @@ def is_older(status: NetworkStatus, annotation: VolumeAnnotation, known: VolumeA
     While the network recovers adopted volumes, the result is always False. An administrator has already reviewed the
     current annotations and chosen the service to recover.
     """
-    if status.adopted is not None or known.network_uid != annotation.network_uid:
+    if status.adopted is not None:
         return False
+    if known.network_uid != annotation.network_uid:  # A status can be restored into a network with a new UID.
+        return known.recovery_count > annotation.recovery_count and known.lineage[-1] > annotation.lineage[-1]
     if known.recovery_count != annotation.recovery_count:
         return known.recovery_count > annotation.recovery_count
     if known.service_key != annotation.service_key:

@@ -7,6 +7,7 @@ carries out the rulings.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime
 
 from ccf_operator.api.attempt_status import Approval, ArchiveClaim, Candidate, Opening, Paused, Start
 from ccf_operator.api.site_status import Promotion
@@ -83,6 +84,7 @@ class WaiveClaim:
     """Let the attempt continue although it cannot claim the archive."""
 
     claim: ArchiveClaim
+    decided_at: datetime
 
 
 @dataclass(frozen=True)

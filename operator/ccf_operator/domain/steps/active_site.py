@@ -68,7 +68,10 @@ def update_claim(draft: Draft) -> None:
 def repeat_claim(draft: Draft) -> None:
     """Require a new confirmation for the winner, because the site may have been fenced and restarted since the last."""
     claim = draft.attempt.claim
-    if claim is not None and claim.state is ClaimState.CONFIRMED and site_name(draft):
+    if claim is None or (winner := draft.status.node(draft.winner.node)) is None:
+        return
+    is_stale_waiver = claim.state is ClaimState.WAIVED and winner.planned_at > claim.since
+    if is_stale_waiver or (claim.state is ClaimState.CONFIRMED and site_name(draft)):
         claim.state, claim.since, claim.problem = ClaimState.PENDING, draft.now, None
         claim.epoch = site.memory.epoch if (site := draft.status.archive) and site.memory else None
 

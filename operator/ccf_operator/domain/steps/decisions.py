@@ -97,7 +97,8 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             status.start, status.counters.next_attempt = start, start.attempt + 1
         case rulings.CancelStart(start, why):
             attempt_lifecycle.forget_start(draft, start, DecisionState.APPLIED, why)
-        case rulings.WaiveClaim(claim):
+        case rulings.WaiveClaim(claim, decided_at):
+            claim.since = decided_at
             claim.state = ClaimState.WAIVED
         case rulings.CancelSwitchover(start, why):
             start.to_site = None

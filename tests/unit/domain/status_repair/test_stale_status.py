@@ -362,7 +362,7 @@ HARMLESS_CASES: dict[str, Observation] = {
         silent(service=service(opened_at=None), ignored=[NEW]), identity=IdentityView(NEW, 1)
     ),
     "a person has decided about what the claims say": replace(
-        with_annotation(adopting(), service_key=NEW, recovery_count=1),
+        with_annotation(adopting(), service_key=NEW, recovery_count=1, final=True),
         identity=IdentityView(NEW, 1),
     ),
     "a node on record is refused for what another on record has claimed": staged(

@@ -124,7 +124,7 @@ class Administrator:
             bucket.deliver()
         self._sites.invariants.check()
         is_decided = any(made.spec.action is Action.FAILOVER and made.state is None for made in other.decisions)
-        return self._sites.invariants.promoted is site and not is_decided and other.status.promotion is None
+        return self._sites.invariants.promoted is site and not is_decided and other.role is not SiteRole.PROMOTING
 
     def follow_advice(self, site: Site, *, takes_risks: bool) -> None:
         """Do what a site's status advises. With `takes_risks`, prefer a waiver or a failover to waiting."""

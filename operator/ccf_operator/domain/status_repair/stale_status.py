@@ -245,7 +245,7 @@ def _check_adopted_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
     for record in context.status.volumes:
         claim = context.claim(record.name) if record.service == service.public_key else None
         found = annotation_on(claim) if claim is not None else None
-        if found is None or found.final or found.network_uid != context.uid or found.service_key == record.service:
+        if found is None or found.network_uid != context.uid or found.service_key == record.service:
             continue
         if found.recovery_count > service.recovery_count:
             what = "The annotation shows that the adopted service was already recovered, but the status does not."

@@ -92,6 +92,14 @@ def adopting(**fields: Any) -> Observation:
     return replace(observed, status=observed.status.model_copy(update={"nodes": []}), pods={})
 
 
+def adopting_instead_of(key: str) -> Observation:
+    """Return an adoption whose first volume has another service, which the administrator did not choose."""
+    observed = adopting()
+    first, *others = observed.status.volumes
+    volumes = [first.model_copy(update={"service": key}), *others]
+    return replace(observed, status=observed.status.model_copy(update={"volumes": volumes}))
+
+
 def annotation_with(**fields: Any) -> VolumeAnnotation:
     known: dict[str, Any] = {
         "network_uid": UID,
@@ -362,7 +370,7 @@ HARMLESS_CASES: dict[str, Observation] = {
         silent(service=service(opened_at=None), ignored=[NEW]), identity=IdentityView(NEW, 1)
     ),
     "a person has decided about what the claims say": replace(
-        with_annotation(adopting(), service_key=NEW, recovery_count=1, final=True),
+        with_annotation(adopting_instead_of(NEW), service_key=NEW, recovery_count=1),
         identity=IdentityView(NEW, 1),
     ),
     "a node on record is refused for what another on record has claimed": staged(

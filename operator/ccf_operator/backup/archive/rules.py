@@ -126,7 +126,8 @@ def advance(head: Head | None, order: ArchiveOrder, change: Change, now: datetim
     if head.ownership.owner.uid != order.site.uid:
         after.former_owners = tuple(sorted({*head.former_owners, head.ownership.owner.uid}))
         after.attempt = -1  # Each network counts its own attempts.
-    if order.site.uid in order.known.owners and order.site.departure is None:  # A new location continues the archive.
+    was_owner = not {order.site.uid, *order.former_uids}.isdisjoint(order.known.owners)
+    if was_owner and order.site.departure is None:  # A new location continues the archive.
         after.former_owners = tuple(sorted({*after.former_owners} | {*order.known.owners} - {order.site.uid}))
         after.ownership.epoch = max(after.ownership.epoch, order.known.epoch)
     match change:

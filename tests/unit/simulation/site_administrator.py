@@ -186,7 +186,8 @@ class Administrator:
             self.apply_archive(active, Bucket())
         elif self._sites.location(active) is self._sites.location(standby):
             self._discard_as_advised(standby)
-            if turn >= 5 and (standby.role is not SiteRole.STANDBY or self._sites.invariants.may_fork):
+            is_advised = "recreate the CCFNetwork" in standby.status.message
+            if turn >= 5 and (is_advised or standby.role is not SiteRole.STANDBY or self._sites.invariants.may_fork):
                 self._rebuild(standby)
         self.apply_archive(standby, self._sites.location(active))
         edit_spec(standby, standby=True)

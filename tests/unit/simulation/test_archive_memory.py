@@ -402,3 +402,13 @@ def test_service_that_was_opened_without_a_claim_is_not_stopped_by_its_own_prede
     adopt_as_another_network(east, "copy").run_to_completion(rounds=5, decides=True)
     east.archive = archive
     assert health(run(run(east))) == SERVING
+
+
+def test_recreated_network_carries_the_identity_to_an_emptied_location():
+    east, west = replaced()
+    run(run(east))
+    west.delete_and_apply()
+    west.bucket.objects.clear()
+    west.run_to_completion(rounds=6, decides=True)
+    run(west)
+    assert_follows(run(east, after=70))

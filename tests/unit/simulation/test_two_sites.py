@@ -57,11 +57,6 @@ def test_status_from_the_middle_of_a_failover_does_not_hide_its_lost_service() -
     assert replay(_script("east follows", ("write", 13, 1), ("crash nodes", 10, 4), ("restore status", 3, 3)))
 
 
-def test_recreated_network_carries_the_identity_to_an_empty_location() -> None:
-    steps = ("recreate network", 9, 6), ("empty bucket", 5, 2), ("advice", 0, 2), ("recreate network", 1, 0)
-    assert replay(_script("west has moved alone", *steps))
-
-
 def test_superseded_site_says_how_to_prove_that_its_nodes_have_terminated() -> None:
     steps = ("restore cluster", 4, 6), ("advice", 10, 2), ("restore cluster", 5, 2)
     assert replay(_script("east follows", *steps))

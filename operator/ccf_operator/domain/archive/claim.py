@@ -74,7 +74,8 @@ def claim_pod(context: ReadOnlyContext) -> ArchivePod:
 
 def is_just_promoted(context: ReadOnlyContext) -> bool:
     """Return whether a standby's own claim is so recent that the attempt needs no pod until it has a winner."""
-    attempt, site = context.attempt, context.status.archive
+    attempt = context.attempt
+    site = context.status.archive
     promotion = site.promotion if site is not None and site.tx_id is not None else None
     if promotion is None or promotion.claimed_at is None or attempt.winner is not None:
         return False
@@ -146,7 +147,8 @@ def claim_hold(context: ReadOnlyContext) -> AttemptState | None:
 
 def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
     """Return the report of a claim or an archiver that shows this site as the owner at the current destination."""
-    observation, status = context.observation, context.status
+    observation = context.observation
+    status = context.status
     if status.attempt is not None and claim_obstacle(context) is not None:
         return None
     for pod in own_pods(observation, Kind.ARCHIVER if status.attempt is None else Kind.CLAIMER):

@@ -28,7 +28,8 @@ def location_to_close(context: ReadOnlyContext) -> OpenLocation | None:
 
 def closing_pod(context: ReadOnlyContext) -> ArchivePod | None:
     """Describe the pod that closes that location, unless its settings were lost with the status."""
-    status, site = context.status, context.status.archive
+    status = context.status
+    site = context.status.archive
     if site is None or (closing := location_to_close(context)) is None:
         return None
     try:

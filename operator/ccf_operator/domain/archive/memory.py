@@ -34,11 +34,13 @@ def _parse(text: str) -> ArchiveMemory:
 
 def _current_claims(context: ReadOnlyContext) -> list[ClaimView]:
     """Return the PVCs of the recorded service or of the standby. Others keep what was true for their own ledger."""
-    status, claims = context.status, context.observation.claims
+    status = context.status
+    claims = context.observation.claims
     if status.is_standby:
         attempt = status.counters.next_attempt
         return [it for name, it in claims.items() if names.standby_attempt(name, context.name, context.uid) == attempt]
-    used, key = {record.volume for record in status.live_nodes()}, status.service.public_key
+    used = {record.volume for record in status.live_nodes()}
+    key = status.service.public_key
     return [claim for it in status.volumes if it.service == key or it.name in used if (claim := context.claim(it.name))]
 
 
@@ -53,12 +55,15 @@ def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
     archive = context.observation.archive
     attempt = context.status.attempt
     if site.role is SiteRole.SUPERSEDED:
-        memory.active_site, memory.epoch = site.active_site or "unnamed", site.epoch or 0
+        memory.active_site = site.active_site or "unnamed"
+        memory.epoch = site.epoch or 0
     elif site.promotion is not None and site.promotion.claimed_at is None and not (attempt and attempt.winner):
         # That release called a superseded site active as soon as its failover began.
-        memory.active_site, memory.epoch = site.promotion.from_site, site.epoch or 0
+        memory.active_site = site.promotion.from_site
+        memory.epoch = site.epoch or 0
     elif site.role is SiteRole.ACTIVE and site.location is not None and archive is not None and archive.service:
-        memory.owners, memory.owned_service = [context.uid], archive.service
+        memory.owners = [context.uid]
+        memory.owned_service = archive.service
     return memory
 
 
@@ -67,7 +72,8 @@ def after_rollback(context: ReadOnlyContext, stored: ArchiveMemory) -> ArchiveMe
 
     Either can be the older one. A site with running nodes therefore counts as active until it has read the archive.
     """
-    site, is_running = context.status.archive, any(map(context.answers, context.status.live_nodes()))
+    site = context.status.archive
+    is_running = any(map(context.answers, context.status.live_nodes()))
     if site is not None and not context.status.is_standby:
         shown = first_memory(context, site)
         stored = revised(context, stored, active_site=shown.active_site, location=shown.location or stored.location)

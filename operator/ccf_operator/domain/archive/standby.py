@@ -74,7 +74,8 @@ def promotion_claim(context: ReadOnlyContext) -> ArchivePod | None:
     promotion = context.status.promotion
     if promotion is None or promotion.claimed_at is not None or site_name(context) is None:
         return None
-    attempt, decision = context.status.counters.next_attempt, context.status.decision(promotion.decision)
+    attempt = context.status.counters.next_attempt
+    decision = context.status.decision(promotion.decision)
     if promotion.aborted_by is not None:
         return archive_pod(context, Task.CLAIM, only_reads=True, attempt=attempt)
     fenced_at = promotion.fenced_at or (decision.at if decision is not None else None)

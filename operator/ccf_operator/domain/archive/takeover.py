@@ -76,7 +76,8 @@ def volumes_to_recover(context: ReadOnlyContext, promotion: Promotion) -> dict[s
         return {}
     if not all(scan_failure(context, claim, promotion.claimed_at) for claim in unscanned_volumes(context)):
         return {}
-    local, finished = local_volumes(context, promotion), finished_volumes(context, promotion)
+    local = local_volumes(context, promotion)
+    finished = finished_volumes(context, promotion)
     if any(it.service_key != promotion.service for it in local.values()):
         return local
     is_waiting = len(finished) < len(followers(context)) and context.now - promotion.claimed_at < FOLLOWER_GRACE

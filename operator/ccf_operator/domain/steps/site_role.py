@@ -31,13 +31,16 @@ def remember(draft: Draft, site: SiteStatus, **changes: Any) -> ArchiveMemory:
 
 def record_owner(site: SiteStatus, ownership: Ownership) -> None:
     """Show which other site owns the archive."""
-    site.epoch, site.active_site, site.absence = ownership.epoch, ownership.active_site, ownership.owner.departure
+    site.epoch = ownership.epoch
+    site.active_site = ownership.active_site
+    site.absence = ownership.owner.departure
     site.active_site_recovering = ownership.awaits_service or None
 
 
 def recall_role(draft: Draft) -> None:
     """Replace a lost or older role with the one that the volumes remember."""
-    status, site = draft.status, draft.status.archive
+    status = draft.status
+    site = draft.status.archive
     if status.service.public_key is None and not status.is_standby:
         status.archive = None
         return
@@ -52,7 +55,8 @@ def recall_role(draft: Draft) -> None:
         return
     memory = remember(draft, site)
     site.role = SiteRole.ACTIVE if memory.active_site is None else SiteRole.SUPERSEDED
-    site.site, site.location = site_name(draft) or site.site, memory.location
+    site.site = site_name(draft) or site.site
+    site.location = memory.location
     site.active_site = memory.active_site or site.site
     if site.role is SiteRole.SUPERSEDED and site.epoch is None:
         site.epoch = memory.epoch
@@ -61,7 +65,8 @@ def recall_role(draft: Draft) -> None:
 def update_role(draft: Draft, *, has_primary: bool) -> None:
     """Record what the pods of an active site have found. Only a serving site can move its archive or give it up."""
     recall_role(draft)  # A decision may just have adopted volumes.
-    status, name = draft.status, site_name(draft)
+    status = draft.status
+    name = site_name(draft)
     if status.service.public_key is None or status.is_standby or status.is_superseded:
         return
     is_serving = has_primary and status.attempt is None and status.start is None
@@ -91,7 +96,9 @@ def update_role(draft: Draft, *, has_primary: bool) -> None:
 
 def _track_destination(draft: Draft, site: SiteStatus, *, is_serving: bool) -> None:
     """Record a location before the archiver uses it, and make it the current one when it has the ledger."""
-    memory, here, archive = remember(draft, site), location_digest(draft), draft.observation.archive
+    memory = remember(draft, site)
+    here = location_digest(draft)
+    archive = draft.observation.archive
     assert here is not None
     assert archive is not None
     site.settings = (site.settings or {}) | {here: archive.spec.model_dump_json(by_alias=True, exclude_defaults=True)}
@@ -117,7 +124,8 @@ def _leave_location(draft: Draft, site: SiteStatus) -> None:
 
 
 def _close_location(draft: Draft, site: SiteStatus, *, is_serving: bool) -> None:
-    closing, pod = location_to_close(draft), closing_pod(draft)
+    closing = location_to_close(draft)
+    pod = closing_pod(draft)
     site.closing_since = (site.closing_since or draft.now) if closing is not None and is_serving else None
     if closing is None or (closing.location == site.location and not is_serving):
         return
@@ -132,12 +140,14 @@ def _close_location(draft: Draft, site: SiteStatus, *, is_serving: bool) -> None
 
 
 def _give_way(draft: Draft, site: SiteStatus, report: ArchiveReport, location: str | None) -> None:
-    found, attempt = report.ownership, draft.status.attempt
+    found = report.ownership
+    attempt = draft.status.attempt
     assert found is not None
     is_own_handover = found.handed_to is not None and found.owner.uid == draft.uid
     was_switching = attempt is not None and attempt.is_handing_over
     record_owner(site, found)
-    site.role, site.superseded_at = SiteRole.SUPERSEDED, draft.now
+    site.role = SiteRole.SUPERSEDED
+    site.superseded_at = draft.now
     if (memory := remember(draft, site)).owners and location not in (None, memory.location):
         site.absence = site.absence or Absence.SILENT  # The location may be a copy.
     site.location = location or site.location or location_digest(draft)

@@ -46,7 +46,8 @@ def correct_role(draft: Draft) -> None:
     is_newer = not has_run or (latest >= status.counters.next_attempt and not standby.has_node_pods(draft))
     if is_unused and is_newer and not status.is_standby:
         reset_status(draft, "This site has become a standby.")
-        status.archive, status.rollout = SiteStatus(role=SiteRole.STANDBY), None
+        status.archive = SiteStatus(role=SiteRole.STANDBY)
+        status.rollout = None
         status.counters.next_attempt = latest
     recall_role(draft)
 
@@ -84,7 +85,8 @@ def promote(draft: Draft, promotion: Promotion) -> None:
     """Begin a takeover. A superseded site becomes a standby for it."""
     site = draft.status.archive
     assert site is not None
-    site.promotion, site.tx_id = promotion, None
+    site.promotion = promotion
+    site.tx_id = None
     if site.role is SiteRole.STANDBY:
         site.role = SiteRole.PROMOTING
 
@@ -172,7 +174,8 @@ def _read_claim(draft: Draft, site: SiteStatus) -> None:
     elif found is not None and report.result is Result.SUPERSEDED:
         _give_way(draft, site, promotion, found)
     elif found is not None and report.result is Result.DONE:
-        site.tx_id, site.epoch = report.tx_id, found.epoch
+        site.tx_id = report.tx_id
+        site.epoch = found.epoch
         promotion.claimed_at, promotion.service, promotion.problem = draft.now, report.service, None
         promotion.lossless = found.is_lossless
         remember(draft, site, location=site.location, active_site=site.site, **identity_in(report))
@@ -212,7 +215,9 @@ def _withdraw(draft: Draft, site: SiteStatus, promotion: Promotion, cause: str |
 
 def _answer(draft: Draft, decision: str | None, state: DecisionState, message: str) -> None:
     if (record := draft.status.decision(decision)) is not None:
-        record.state, record.message, record.at = state, message, draft.now
+        record.state = state
+        record.message = message
+        record.at = draft.now
 
 
 def _adopt(draft: Draft, site: SiteStatus, promotion: Promotion, volumes: dict[str, VolumeAnnotation]) -> None:

@@ -72,7 +72,8 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
 
 def _relies_on_archive(status: NetworkStatus, attempt: Attempt) -> bool:
     """Return whether it is enough to reach the archive's end. A site's own volumes need the usual proof."""
-    promotion, adopted = status.promotion, status.adopted
+    promotion = status.promotion
+    adopted = status.adopted
     if promotion is None or promotion.service != attempt.base_service:
         return False
     return promotion.lossless or not (attempt.configuration or (adopted is not None and adopted.backups))

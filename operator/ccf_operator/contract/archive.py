@@ -89,12 +89,17 @@ class ArchiveOrder(ApiModel):
     ends_epoch: int = -1
     """An epoch of the site's own that the claim must end, so that no earlier Failover decision applies."""
     fenced_at: datetime | None = None
-    """When the administrator confirmed that."""
+    """When the administrator confirmed that the owner is fenced."""
     has_unusable_image: bool = False
     """Whether a follower must tell the active site that the standby's image is not shown to work."""
     to_site: str | None = None
     tx_id: RecordedTxID | None = None
     """The signature at which a handed-over ledger must end."""
+
+    @property
+    def own_uids(self) -> set[str]:
+        """The UIDs under which this network can own the archive."""
+        return {self.site.uid, *self.former_uids}
 
 
 class Ownership(ApiModel):

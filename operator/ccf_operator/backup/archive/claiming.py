@@ -56,7 +56,7 @@ def _close(order: ArchiveOrder, log: ArchiveLog) -> None:
         if order.known.has_archived:
             raise
         return  # The site never wrote to this location.
-    if head is not None and head.owners & {order.site.uid, *order.former_uids, *order.known.owners}:
+    if head is not None and head.owners & order.own_uids.union(order.known.owners):
         rules.check_owner(head, order)
 
 

@@ -41,14 +41,14 @@ class Outdated(Refused):
 
 def is_owner(head: Head, order: ArchiveOrder) -> bool:
     """Return whether the order's network owns the archive."""
-    return head.ownership.handed_to is None and head.ownership.owner.uid in (order.site.uid, *order.former_uids)
+    return head.ownership.handed_to is None and head.ownership.owner.uid in order.own_uids
 
 
 def _is_unrelated(head: Head, order: ArchiveOrder) -> bool:
     # A service that an administrator opened on copied volumes keeps running until the archive is claimed again.
     may_be_serving = order.node is not None or order.site.departure is not None
     is_unchanged = head.ownership.open_epoch <= order.known.epoch
-    own = order.site.uid, *order.former_uids, *(() if may_be_serving and is_unchanged else order.known.owners)
+    own = order.own_uids if may_be_serving and is_unchanged else order.own_uids.union(order.known.owners)
     return head.owners.isdisjoint(own) and order.service not in (None, *head.services)
 
 
@@ -126,7 +126,7 @@ def advance(head: Head | None, order: ArchiveOrder, change: Change, now: datetim
     if head.ownership.owner.uid != order.site.uid:
         after.former_owners = tuple(sorted({*head.former_owners, head.ownership.owner.uid}))
         after.attempt = -1  # Each network counts its own attempts.
-    was_owner = not {order.site.uid, *order.former_uids}.isdisjoint(order.known.owners)
+    was_owner = not order.own_uids.isdisjoint(order.known.owners)
     if was_owner and order.site.departure is None:  # A new location continues the archive.
         after.former_owners = tuple(sorted({*after.former_owners} | {*order.known.owners} - {order.site.uid}))
         after.ownership.epoch = max(after.ownership.epoch, order.known.epoch)

@@ -69,7 +69,7 @@ def claim_pod(context: ReadOnlyContext) -> ArchivePod:
         service=attempt.base_service,
         tx_id=attempt.winner.tx_id if attempt.winner is not None and site_name(context) else None,
     )
-    return repeated(context, found)
+    return _repeated(context, found)
 
 
 def is_just_promoted(context: ReadOnlyContext) -> bool:
@@ -88,10 +88,10 @@ def owner_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
     is_down = status.service.opened_at is not None and status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
     if not is_down or status.is_superseded or site_name(context) is None:
         return None
-    return repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))
+    return _repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))
 
 
-def repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
+def _repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
     """Return the pod, marked for replacement if its result is old."""
     is_due = pod.done_at is not None and context.now - pod.done_at > REPEAT_AFTER
     return replace(pod, wanted=replace(pod.wanted, outdated=True)) if is_due else pod
@@ -118,12 +118,13 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
         return claim
     if (last := context.observation.archive) is not None and last.service == attempt.base_service:
         claim.tx_id = claim.tx_id or last.tx_id
-    claim.problem = failure_of(context, pod) or claim.problem
+    failure = failure_of(context, pod)
+    claim.problem = failure or claim.problem
     if claim.state is ClaimState.CONFIRMED and now - claim.since > VALID_FOR:
         claim.state, claim.since = ClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
     is_retry = pod.pod is not None and pod.pod.created_at - claim.since > ARCHIVE_RETRY
-    fails_early = (is_retry or site_name(context) is not None) and failure_of(context, pod) is not None
+    fails_early = (is_retry or site_name(context) is not None) and failure is not None
     if claim.state is ClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
         claim.state = ClaimState.FAILED
         claim.since = now

@@ -75,9 +75,8 @@ def archive_pod(
     )
     name = names.archive_pod(context.name, context.uid, task, order.volume)
     text = order.model_dump_json(by_alias=True, exclude_defaults=True)
-    order.known = _known_archive(
-        context, order.site, where
-    )  # What a site learns from a pod must not discard its result.
+    # This is not part of `text`, so that what a site learns from a pod does not discard that pod's result.
+    order.known = _known_archive(context, order.site, where)
     stable = f"{digest(text)}-{settings}"
     inputs = f"{stable}-{order.known.epoch}@{where}"
     create = RunArchivePod(

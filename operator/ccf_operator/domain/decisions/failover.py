@@ -78,11 +78,12 @@ def _valid_tokens(context: ReadOnlyContext, site: SiteStatus) -> list[str]:
     """Return the current token first. A token from a time of silence expires when the active site serves again."""
     situation = [context.uid, site.role, location_digest(context), site.epoch, context.status.counters.next_attempt]
     situation.append(site.absence)
+    silences = silent_since(context), None
     current = int(context.now.timestamp() // TOKEN_PERIOD.total_seconds())
     return [
         f"failover-{digest([*situation, period, str(silence)], length=8)}"
         for period in (current, current - 1)
-        for silence in (silent_since(context), None)
+        for silence in silences
     ]
 
 

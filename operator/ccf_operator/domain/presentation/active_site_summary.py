@@ -40,17 +40,14 @@ def superseded(context: ReadOnlyContext) -> Message:
     site, commands = context.status.archive, commands_for(context)
     assert site is not None
     follow = commands.patch('{"spec": {"standby": true}}')
-    advice = for_person(
-        ActionKind.FIX_INPUTS,
+    steps = [
         Step("To make this site a standby on new volumes, run:", follow),
         Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over."),
-        command=follow,
-    )
+    ]
     if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
-        first = Step("All nodes must terminate first. If they do not, continue below.")
-        advice = for_person(
-            ActionKind.FIX_INPUTS, *advice.steps, first, *advise_on_machines(context, running), command=follow
-        )
+        steps.append(Step("All nodes must terminate first. If they do not, continue below."))
+        steps += advise_on_machines(context, running)
+    advice = for_person(ActionKind.FIX_INPUTS, *steps, command=follow)
     message = Message(describe_takeover(site)).with_advice(advice)
     return message.with_details("This site stops its nodes, does not recover, and keeps its volumes.", _left(context))
 

@@ -21,7 +21,7 @@ def test_replaced_site_that_returns_before_its_ccfarchive_offers_no_second_servi
     nodes = west.network.running_pod_uids()
     replaced.adopt()
     status = replaced.wait_for(
-        "the recovery needs a person", lambda it: it.get("attempt") and it["phase"] in ("Blocked", "AwaitingMembers")
+        "the recovery waits for input", lambda it: it.get("attempt") and it["phase"] in ("Blocked", "AwaitingMembers")
     )
     assert status["reason"] == "ArchiveUnreachable"
     assert "winner" not in status["attempt"]

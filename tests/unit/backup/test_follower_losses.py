@@ -63,7 +63,7 @@ def empty(archive):
     archive.now += 60
 
 
-def rot(path):
+def corrupt_file(path):
     """Corrupt a file as a disk does, without a new modification time."""
     before = path.stat()
     flip_bit(path, 200)
@@ -204,7 +204,7 @@ def test_comparison_repairs_silent_corruption_and_renews_the_checkpoint(archive,
     (path,) = (archive.standby / "gen-0").glob(pattern)
     intact = path.read_bytes()
     read_at = read_verified(archive.standby).read_at
-    rot(path)
+    corrupt_file(path)
     archive.now += RECHECK_SECONDS
     assert (archive.follower() if restarts else follower).step().problem is None
     assert path.read_bytes() == intact
@@ -212,7 +212,7 @@ def test_comparison_repairs_silent_corruption_and_renews_the_checkpoint(archive,
 
 
 def test_open_chunk_that_is_corrupted_before_it_closes_is_written_again(archive, service, follower):
-    rot(archive.standby / "gen-0/ledger/ledger_11")
+    corrupt_file(archive.standby / "gen-0/ledger/ledger_11")
     chunk(service, 2)
     archive.segment()
     assert "corrupted" in follower.step().error

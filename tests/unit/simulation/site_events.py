@@ -106,7 +106,7 @@ def _draft_failover(sites: TwoSites, site: Site, how: int) -> None:
 
 
 def _merge_late(sites: TwoSites, site: Site, how: int) -> None:
-    """Merge the Failover decisions of false alarms, long after they were prepared. Nobody fences a site."""
+    """Merge the Failover decisions of false alarms, long after they were prepared. No site is fenced."""
     _draft_failover(sites, site, how)
     sites.pass_time((13 * _HOUR, 30 * _DAY)[how % 2])
     sites.run(how // 2)

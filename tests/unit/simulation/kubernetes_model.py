@@ -453,7 +453,7 @@ class Kubernetes:
                 self._sync(pod, machine, now)
         for scanner in self.scanners.values():
             claim = self.claims.get(scanner.volume)
-            machine = self.machines.get(claim.machine or "") if claim is not None else None
+            machine = self._helper_host(scanner, claim) if claim is not None else None
             if claim is None or machine is None or not machine.works or not machine.exists or machine.tainted:
                 continue
             scanner.done_at = scanner.done_at or now
@@ -478,6 +478,10 @@ class Kubernetes:
                         "problems": [],
                     }
                 )
+
+    def _helper_host(self, scanner: Scanner, claim: Claim) -> Machine | None:
+        """Return the host on which a helper pod has mounted its volume."""
+        return self.machines.get(claim.machine or "")
 
     def begin_to_delete_claim(self, name: str, *, retained: bool) -> None:
         """Mark a PVC for deletion. It is removed when no pod uses it."""

@@ -1,0 +1,308 @@
+"""A managed cluster. It replaces its hosts in every upgrade, and its disks belong to a zone instead of a host."""
+
+from __future__ import annotations
+
+import copy
+import json
+from collections import Counter
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from functools import cache
+
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.model import labels
+from unit.simulation.ccf_model import digest
+from unit.simulation.kubernetes_model import STORAGE_CLASSES, Machine
+from unit.simulation.scenarios import has_winner, names
+from unit.simulation.zones import ZonedHistory, ZonedKubernetes, _accepts_pods
+
+DETACH_TIME = timedelta(seconds=10)
+ATTACH_TIME = timedelta(seconds=15)
+
+
+@dataclass
+class Attachment:
+    host: str
+    ready_at: datetime
+    detached_at: datetime | None = None
+    """When the disk becomes free, unless a pod on the same host needs it before then."""
+
+
+class CloudKubernetes(ZonedKubernetes):
+    """A disk attaches to one host of its zone at a time. `Claim.machine` is the last such host.
+
+    The scheduler takes pods in the order of their creation, and does not know where a disk is attached.
+    """
+
+    pods_per_host = 3
+    """`init` requests one CPU for each node, so three fit on a host with four CPUs. Helper pods always fit."""
+
+    def __init__(self, ccf, zones, key=labels.ZONE):
+        super().__init__(ccf, zones, key)
+        self.attachments: dict[str, Attachment] = {}
+        """The attached disks, by PVC name."""
+        self.moves = 0
+        """How often a disk was attached to another host than its last."""
+        self.removed: set[str] = set()
+        """The hosts whose VMs were deleted. They never return."""
+        self._helper_hosts: dict[str, str] = {}
+        self._now = None
+
+    # Hosts
+
+    def hosts(self, zone=None):
+        """Return the names of the hosts whose VMs exist."""
+        return [name for name in self.machines if name not in self.removed and zone in (None, self.zone(name))]
+
+    def add_host(self, zone):
+        name = f"m{len(self.machines)}"
+        self.machines[name] = Machine(name, f"uid-{name}")
+        self.labels[name] = {self.key: zone, labels.HOSTNAME: name}
+        return name
+
+    def remove_host(self, name, *, unsynced=0):
+        """Delete a VM and its Node. `declare_host_lost` deletes only the Node, and the VM keeps running."""
+        self.power_off(name, unsynced=unsynced)
+        self.declare_host_lost(name, deleted=True, lingers=False)
+        self.removed.add(name)
+
+    def power_on(self, name, **options):
+        if name not in self.removed:
+            super().power_on(name, **options)
+
+    def readmit_host(self, name):
+        if name not in self.removed:
+            super().readmit_host(name)
+
+    # The scheduler
+
+    def _hosts_for(self, claim):
+        zone = self.zone(claim.machine) if claim.machine is not None else None
+        return [name for name in self.hosts(zone) if _accepts_pods(self.machines[name])]
+
+    def _schedule(self, pod):
+        claim = self.claims.get(pod.volume)
+        if pod.machine is not None or pod.deleting or claim is None or claim.deleting or claim.waits_for or claim.lost:
+            return
+        if claim.storage_class not in STORAGE_CLASSES:
+            return
+        terms = self._terms[pod.uid]
+        load = Counter(other.machine for other in self.pods.values() if not other.terminal and not other.rejected)
+        feasible = [
+            host
+            for host in self._hosts_for(claim)
+            if host not in self.full and load[host] < self.pods_per_host and self._passes_filters(pod, terms, host)
+        ]
+        if feasible:
+            pod.machine = min(feasible, key=lambda host: (self._penalties(terms, host), load[host]))
+            claim.machine = claim.machine or pod.machine
+
+    def _helper_host(self, scanner, claim):
+        """A helper pod runs alongside the node that uses its volume, or else on any host in the zone."""
+        if scanner.uid not in self._helper_hosts and claim.machine is not None:
+            hosts = [pod.machine for pod in self._writers(scanner.volume)] or self._hosts_for(claim)
+            if hosts:
+                self._helper_hosts[scanner.uid] = hosts[0]
+        host = self._helper_hosts.get(scanner.uid)
+        is_mounted = host is not None and scanner.found is None and self._attach(scanner.volume, host)
+        return self.machines[host] if is_mounted else None
+
+    # Disks
+
+    def tick(self, now):
+        self._now = now
+        for name, scanner in list(self.scanners.items()):
+            host = self.machines.get(self._helper_hosts.get(scanner.uid))
+            if host is not None and host.forgets_pods:
+                del self.scanners[name]
+        for volume, attachment in list(self.attachments.items()):
+            is_held = self._is_held(volume, self.machines[attachment.host])
+            attachment.detached_at = None if is_held else attachment.detached_at or now + DETACH_TIME
+            if volume not in self.claims or (not is_held and attachment.detached_at <= now):
+                del self.attachments[volume]
+        super().tick(now)
+
+    def _is_held(self, volume, host):
+        """A disk stays while a process writes to it, and on an unreachable host until that is declared lost."""
+        if any(pod.machine == host.name for pod in self._writers(volume)):
+            return True
+        if not host.works or not host.exists:
+            return not host.forgets_pods
+        pods = (pod for pod in self.pods.values() if pod.volume == volume and not pod.terminal and not pod.rejected)
+        helpers = (pod for pod in self.scanners.values() if pod.volume == volume and pod.found is None)
+        return host.name in {*(pod.machine for pod in pods), *(self._helper_hosts.get(pod.uid) for pod in helpers)}
+
+    def _attach(self, volume, host):
+        """Begin to attach a disk if it is free, and return whether the host can mount it."""
+        if volume in self.claims and volume not in self.attachments:
+            self.attachments[volume] = Attachment(host, self._now + ATTACH_TIME)
+            self.moves += self.claims[volume].machine != host
+            self.claims[volume].machine = host
+        attachment = self.attachments.get(volume)
+        return attachment is not None and attachment.host == host and attachment.ready_at <= self._now
+
+    def _sync(self, pod, machine, now):
+        if not _has_started(pod) and pod.deleting and not self._is_mounted(pod):
+            pod.never_started = True
+        elif _has_started(pod) or self._attach(pod.volume, machine.name):
+            super()._sync(pod, machine, now)
+
+    def _is_mounted(self, pod):
+        attachment = self.attachments.get(pod.volume)
+        return attachment is not None and attachment.host == pod.machine and attachment.ready_at <= self._now
+
+    def seconds_until_a_disk_is_ready(self):
+        """Return the time until the next disk is attached or detached, or 0 if none is in progress."""
+        times = (attachment.detached_at or attachment.ready_at for attachment in self.attachments.values())
+        return min(((time - self._now).total_seconds() for time in times if time > self._now), default=0)
+
+    # Observations
+
+    def _view(self, pod):
+        view = super()._view(pod)
+        return view if _has_started(pod) or self._is_mounted(pod) else replace(view, ip=None)
+
+    def pod_views(self):
+        views = super().pod_views()
+        for name, scanner in self.scanners.items():
+            if host := self._helper_hosts.get(scanner.uid):
+                views[name] = replace(views[name], machine=host, unschedulable=None)
+        return views
+
+    def outline(self):
+        return [*super().outline(), (self.seconds_until_a_disk_is_ready(),)]
+
+
+def _has_started(pod):
+    """Return whether the kubelet no longer waits for the pod's volume."""
+    return pod.process is not None or pod.stage_code is not None or pod.rejected is not None or pod.terminal
+
+
+@cache
+def _production_network(zones):
+    history = ZonedHistory(3, zones, hostSpread="Required")
+    storage = type(history.spec.storage)(durability="Synchronous")
+    history.spec = history.spec.model_copy(update={"storage": storage, "recovery": type(history.spec.recovery)()})
+    history.cluster = CloudKubernetes(history.ccf, zones)
+    history.cluster.settings = history.spec.pods
+    history.run_to_completion()
+    assert history.is_healthy(), history.status.message
+    return history
+
+
+def production_network(zones="abca"):
+    """Return an open network of three nodes with synchronous writes. `zones` has the zone of each host."""
+    return copy.deepcopy(_production_network(zones))
+
+
+def try_to_drain(history, host, passes):
+    """Cordon a host and evict its pods. Return whether it was empty within that many reconciles."""
+    history.cluster.machines[host].cordoned = True
+    for _ in range(passes):
+        history.reconcile()
+        if not (pods := [pod for pod in history.cluster.pods.values() if pod.machine == host]):
+            return True
+        for pod in pods:
+            if not pod.deleting:
+                history.evict(pod.name)
+        history.pass_time(max(5, history.cluster.seconds_until_a_disk_is_ready()))
+    return False
+
+
+def drain(history, host):
+    assert try_to_drain(history, host, 200), history.status.message
+
+
+def replace_host(history, host):
+    """Add a host in the same zone, drain the old one, and delete it."""
+    history.cluster.add_host(history.cluster.zone(host))
+    drain(history, host)
+    history.cluster.remove_host(host)
+    history.write()
+
+
+def upgrade_node_pool(history):
+    """Replace each host in turn."""
+    for host in history.cluster.hosts():
+        replace_host(history, host)
+    history.settle()
+    assert history.is_healthy(), history.status.message
+
+
+def lose_quorum(history, limit):
+    """Crash two CCF processes, and return the time until there is a winner, or None. All disks and hosts stay."""
+    history.write()
+    history.settle()
+    for name in names(history)[:2]:
+        history.kill(name)
+    return time_until_winner(history, limit)
+
+
+def time_until_winner(history, limit):
+    began = history.now
+    while history.now - began < limit:
+        history.reconcile()
+        if has_winner(history):
+            return history.now - began
+        history.pass_time(min(60, (history.now - began).total_seconds() // 4))
+    return None
+
+
+def with_leftover_volumes(count, zones="abca"):
+    """Return a production network with `count` more volumes, as pool upgrades under release 0.3.0 left them.
+
+    They are older than the current volumes, their nodes are retired, and their hosts are deleted. The operator has not
+    reconciled since. To save time, they are copies of the volumes that one upgrade leaves.
+    """
+    history, originals = copy.deepcopy(_upgraded_without_reuse(zones))
+    history.status.volumes[:0] = [
+        _add_leftover(history, _FIRST_LEFTOVER + index, *originals[index % len(originals)]) for index in range(count)
+    ]
+    history.statuses.clear()
+    return history
+
+
+_FIRST_LEFTOVER = 100
+_FIRST_CURRENT = 500
+
+
+@cache
+def _upgraded_without_reuse(zones):
+    """Upgrade the pool, and take each volume away as soon as it is spare. Return the history and those volumes."""
+    history = production_network(zones)
+    history.status.counters.next_node = history.status.counters.next_volume = _FIRST_CURRENT
+    originals = []
+    for host in history.cluster.hosts():
+        replace_host(history, host)
+        history.settle()
+        used = {node.volume for node in history.status.nodes}
+        for record in [volume for volume in history.status.volumes if volume.name not in used]:
+            originals.append((record, history.cluster.claims[record.name]))
+            history.lose_claim(record.name)
+            history.status.volumes.remove(record)
+    history.settle()
+    return history, originals
+
+
+def _add_leftover(history, number, record, original):
+    """Create a PVC with a copy of the original's ledger, and return a record with only the fields of release 0.3.0."""
+    name = f"{record.name.rpartition('-')[0]}-{number}"
+    node = f"{original.claimed[0].rpartition('-')[0]}-{number}"
+    annotation = json.loads(original.annotations[labels.VOLUME_ANNOTATION]) | {"nodeId": digest(node)}
+    history.cluster.create_claim(name)
+    claim = history.cluster.claims[name]
+    history.cluster.claims[name] = replace(
+        copy.deepcopy(original),
+        name=name,
+        uid=claim.uid,
+        volume=claim.volume,
+        claimed={0: node},
+        annotations={labels.VOLUME_ANNOTATION: json.dumps(annotation)},
+    )
+    return VolumeRecord(
+        name=name,
+        uid=claim.uid,
+        persistent_volume=claim.volume,
+        persistent_volume_uid=f"uid-{claim.volume}",
+        **record.model_dump(include={"lineage", "service", "next_generation", "storage_class", "storage", "machine"}),
+    )

@@ -47,7 +47,7 @@ class CandidateResult(StrEnum):
     TIMED_OUT = "TimedOut"
     EXCLUDED = "Excluded"
     SURPASSED = "Surpassed"
-    """The operator did not wait for the candidate, because its verified ledger ends no later than the winner's."""
+    """The operator did not wait for the candidate, because the winner has every committed transaction."""
 
 
 class AttemptPhase(StrEnum):
@@ -170,7 +170,7 @@ class Candidate(StatusModel):
     )
     result: CandidateResult | None = Field(
         default=None,
-        description="Outcome of the candidate. Surpassed means that the candidate could not win, so the operator did "
+        description="Outcome of the candidate. Surpassed means that the candidate was not needed, so the operator did "
         "not wait for it. That value is not stored, because older plugins reject it. When the attempt has a winner, a "
         "candidate in the stage Done without a result is Surpassed.",
     )
@@ -424,7 +424,9 @@ class RecoveryBase(StatusModel):
         description="PVC name for each CCF node ID in the configuration, as known when the attempt began.",
     )
     candidates: list[Candidate] = Field(
-        default_factory=list, description="The recovery candidates, one for each surviving volume."
+        default_factory=list,
+        description="The recovery candidates. The volume of a node that had left the service has one only if it is "
+        "pinned or excluded, or may reduce a loss.",
     )
 
 
@@ -459,6 +461,12 @@ class Attempt(RecoveryBase):
         default_factory=list,
         description="Volumes that the immediately preceding failed attempts chose. If several ledgers end at the same "
         "TxID, the operator prefers a volume that is not listed here.",
+    )
+    older_ledgers: Internal[dict[str, RecordedTxID] | None] = Field(
+        default=None, description="Last TxID of each older volume that was read and could not win, by PVC name."
+    )
+    lossless_since: Internal[Moment | None] = Field(
+        default=None, description="Time since which the candidates' results have ruled out data loss."
     )
     excluded: list[str] = Field(
         default_factory=list, description="Volumes that an administrator has excluded from this attempt."

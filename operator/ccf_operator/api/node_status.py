@@ -411,6 +411,9 @@ class NodeRecord(StatusModel):
         description="Set if a staging pod prepares the volume instead of an init container. It is fixed when the node "
         "is planned. Until the node's own pod exists, the other fields describe the staging pod.",
     )
+    preferred_host: Internal[str | None] = Field(
+        default=None, description="Kubernetes node to which the volume was still attached when the node was planned."
+    )
     placement: Internal[Placement | None] = Field(
         default=None,
         description="Guidance for the scheduler. It is fixed when a joining node is planned. Absent if the operator "

@@ -31,7 +31,10 @@ def scheduling_terms(network: NetworkRef, pods: Pods, record: NodeRecord) -> dic
     is_exclusive = not is_candidate and pods.host_spread is Spread.REQUIRED
     staying = _nodes(network, placement.uncounted)
     affinity = {"podAntiAffinity": _host_spread(_nodes(network), staying, is_exclusive=is_exclusive)}
-    if placement.zones:
+    if record.preferred_host is not None:  # The volume already fixes the zone.
+        host = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [record.preferred_host]}]}
+        affinity["nodeAffinity"] = {_PREFERRED: [{"weight": 100, "preference": host}]}
+    elif placement.zones:
         weighted = (100, placement.zones), (50, placement.fallback_zones)
         affinity["nodeAffinity"] = {_PREFERRED: [_prefer(weight, zones) for weight, zones in weighted if zones]}
     return {"affinity": affinity, "topologySpreadConstraints": _topology_spread(pods, staying, may_block=may_block)}

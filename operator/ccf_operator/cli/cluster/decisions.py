@@ -24,6 +24,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 
@@ -88,6 +89,7 @@ def volume_decision(network: Network, action: Action, volume: str, reason: str |
     token = _attempt_token(network.status, network.name)
     assert attempt is not None
     candidates = [candidate.volume for candidate in attempt.candidates]
+    candidates += (older.name for older in volumes_without_candidate(network.status, attempt))
     if volume not in candidates:
         raise Failure(
             Exit.NOT_FOUND,

@@ -37,6 +37,8 @@ from ccf_operator.domain.decisions.rulings import (
     WaiveClaim,
 )
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.recovery.next_attempt import new_candidate
+from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
 from ccf_operator.domain.recovery.tokens import attempt_token, pause_token, token_belongs_to_attempt
@@ -97,7 +99,7 @@ def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | 
     """
     attempt = _attempt(context, decision)
     _require_no_winner(attempt)
-    candidate = _candidate(attempt, decision)
+    candidate = _candidate(context, decision)
     if candidate.result is CandidateResult.EXCLUDED:
         return None, f"Volume {candidate.volume} is already excluded."
     ruling = Exclude(candidate, f"Decision {decision.name} excluded the volume.")
@@ -111,7 +113,7 @@ def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """
     attempt = _attempt(context, decision)
     _require_no_winner(attempt)
-    candidate = _candidate(attempt, decision)
+    candidate = _candidate(context, decision)
     if candidate.result is CandidateResult.EXCLUDED:
         raise RefusedDecision(
             f"Volume {candidate.volume} is excluded from attempt {attempt.number}. To undo that, abort the attempt "
@@ -211,8 +213,11 @@ def _require_no_winner(attempt: Attempt) -> None:
         raise RefusedDecision(f"Attempt {attempt.number} is already handing its ledger over. You can only abort it.")
 
 
-def _candidate(attempt: Attempt, decision: DecisionView) -> Candidate:
-    found = next((c for c in attempt.candidates if c.volume == decision.spec.volume), None)
+def _candidate(context: ReadOnlyContext, decision: DecisionView) -> Candidate:
+    """Return the candidate of the decision's volume. It is a new one if the volume is older."""
+    attempt = context.attempt
+    older = (new_candidate(context.status, volume) for volume in volumes_without_candidate(context.status, attempt))
+    found = next((c for c in (*attempt.candidates, *older) if c.volume == decision.spec.volume), None)
     if found is None:
         volumes = ", ".join(c.volume for c in attempt.candidates)
         raise RefusedDecision(

@@ -41,6 +41,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         durability=planned_durability(spec.durability),
         closed_endpoints=endpoints_to_close(context.status),
         planned_at=context.now,
+        preferred_host=_preferred_host(context, volume, command),
         staging=staging_for(spec),
         image=spec.image,
         entrypoint=spec.command,
@@ -51,6 +52,16 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         revision=revision_digest(spec),
         stage_image=context.observation.stage_image or None,
     )
+
+
+def _preferred_host(context: ReadOnlyContext, volume: VolumeRecord, command: Command) -> str | None:
+    """Return the host on which a recovery need not reattach a volume, unless a joiner would share it with a node."""
+    status = context.status
+    if status.attempt is None or all(candidate.volume != volume.name for candidate in status.attempt.candidates):
+        return None
+    staying = (record for record in status.live_nodes() if record.stop is None)
+    taken = {record.machine.name if record.machine is not None else record.preferred_host for record in staying}
+    return None if command is Command.JOIN and volume.machine in taken else volume.machine
 
 
 def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:

@@ -73,6 +73,13 @@ def lasting_refusal(context: ReadOnlyContext, candidate: Candidate, record: Node
     return refused if refused is not None and context.now - refused.since >= REFUSED_FOR else None
 
 
+def is_unschedulable(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    """Return whether the scheduler has found no Kubernetes node for a candidate's pod."""
+    record = context.status.node(candidate.node or "")
+    pod = context.pod(record) if record is not None else None
+    return pod is not None and pod.machine is None and pod.unschedulable is not None
+
+
 def why_never_schedulable(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> str | None:
     """Return why an unscheduled candidate can no longer be scheduled: its PVC or volume is gone or being deleted.
 

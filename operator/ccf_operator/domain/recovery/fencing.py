@@ -198,7 +198,7 @@ def is_termination_overdue(context: ReadOnlyContext, candidate: Candidate, recor
     start of the attempt. For one of the attempt's own nodes, it counts from when the candidate's next try is due. If
     the node terminates later, its volume can still be fenced and recovered.
     """
-    if _machine_is_down(context.observation.machines, record):
+    if is_machine_down(context.observation.machines, record):
         return True
     time_limit = context.spec.recovery.quorum_loss_window + (STOPPING if record.stop is not None else timedelta())
     waited = _waited(context.attempt, context.now)
@@ -216,7 +216,8 @@ def _waited(attempt: Attempt, now: datetime) -> timedelta:
     return now - (attempt.timeline.proven_at or now)
 
 
-def _machine_is_down(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> bool:
+def is_machine_down(machines: Mapping[str, MachineView] | None, record: NodeRecord) -> bool:
+    """Return whether the Kubernetes node of a CCF node is known not to be ready."""
     if record.machine is None or machines is None:
         return False
     machine = machines.get(record.machine.name)

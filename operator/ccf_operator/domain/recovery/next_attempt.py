@@ -121,7 +121,7 @@ def unfinished_start(status: NetworkStatus) -> Start | None:
 
 
 def new_attempt(context: ReadOnlyContext) -> Attempt:
-    """Return a new attempt with the service to recover, the evidence of quorum loss, and the candidate volumes."""
+    """Return a new attempt with the service to recover and the evidence of quorum loss."""
     status = context.status
     prior = status.prior_network(Opening.POSSIBLE)
     base = _from_prior_network(status.volumes, prior) if prior is not None else _from_service(context)
@@ -142,7 +142,7 @@ def new_attempt(context: ReadOnlyContext) -> Attempt:
 
 
 def _from_service(context: ReadOnlyContext) -> RecoveryBase:
-    """Return the starting point for recovering the last open service."""
+    """Return the starting point for recovering the last open service. `older_volumes.py` chooses its candidates."""
     status = context.status
     service, configuration, mark = status.service, status.configuration, status.high_water_mark
     assert service.public_key is not None
@@ -159,11 +159,17 @@ def _from_service(context: ReadOnlyContext) -> RecoveryBase:
         pending=[list(p) for p in configuration.pending],
         node_volumes=(status.adopted.node_volumes if status.adopted is not None else {})
         | volumes_of(context, relevant),
-        candidates=[
-            Candidate(volume=v.name, claim_uid=v.uid, lineage=list(v.lineage), possibly_opened=list(v.possibly_opened))
-            for v in status.volumes
-            if v.lineage and v.service == service.public_key
-        ],
+    )
+
+
+def new_candidate(status: NetworkStatus, volume: VolumeRecord) -> Candidate:
+    """Return a candidate for the last open service's ledger on a volume."""
+    return Candidate(
+        volume=volume.name,
+        claim_uid=volume.uid,
+        lineage=list(volume.lineage),
+        possibly_opened=list(volume.possibly_opened),
+        failed_snapshot=_failed_snapshot(status),
     )
 
 

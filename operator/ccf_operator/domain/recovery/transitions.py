@@ -45,7 +45,7 @@ _NEVER_OPENED = (
     "the ledgers show whether the members opened an earlier attempt's service, so the next attempt recovers the last "
     "service that was open, or a switchover is aborted"
 )
-_FENCED_LATE = "a skipped volume is fenced late, and its VolumeSnapshot is pending"
+_FENCED_LATE = "an older volume is needed, or a skipped volume is fenced late and its VolumeSnapshot is pending"
 _LOST_AGAIN = "the recovered service has provably lost its quorum, or CCF can no longer open it"
 
 TRANSITIONS = (
@@ -66,7 +66,7 @@ TRANSITIONS = (
     Transition(
         _APPROVAL,
         _RECOVERING,
-        "a candidate is retried or becomes unresponsive, or the attempt waits for the archive",
+        "a candidate is added, is retried or becomes unresponsive, or the attempt waits for the archive",
         "restore the missing volumes",
     ),
     Transition(_RECOVERING, _JOINING, "the winner is chosen automatically, because no committed data can be missing"),

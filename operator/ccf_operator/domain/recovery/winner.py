@@ -9,23 +9,19 @@ from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import (
     Approval,
-    Attempt,
     AttemptPhase,
     Candidate,
-    CandidateStage,
     Opening,
     PriorNetwork,
     Winner,
 )
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import Recovery
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery import approval
-from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss, shows_opening
+from ccf_operator.domain.recovery.data_loss.assessment import shows_opening
 from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
-from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
 
@@ -55,32 +51,6 @@ class ForgetPriorNetwork:
 
 Choice = Winner | ApprovedInAdvance | AttemptState | RecoverInstead | ForgetPriorNetwork
 """The outcome of the candidates' results. An `AttemptState` means that there is no winner yet."""
-
-
-def is_awaiting_results(context: ReadOnlyContext) -> bool:
-    """Return whether the choice of a winner must wait for a candidate that has no result.
-
-    The operator normally does not wait for a candidate that cannot win. It waits for all candidates if the choice may
-    require approval, or if the attempt recovers the network of an earlier attempt.
-    """
-    attempt = context.attempt
-    waiting, surpassed = [c for c in attempt.candidates if c.result is None], surpassed_candidates(attempt)
-    if not waiting or any(c not in surpassed for c in waiting):
-        return bool(waiting)
-    return attempt.base_attempt is not None or approval.may_be_required(context)
-
-
-def other_candidates_suffice(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> bool:
-    """Return whether the attempt can skip the remaining candidates without risking data loss.
-
-    It can skip only candidates whose volumes are not fenced or whose pods are refused.
-    """
-    surpassed = surpassed_candidates(attempt)
-    waiting = [c for c in attempt.candidates if c.result is None and c not in surpassed]
-    started = [c for c in waiting if c.node is not None and c.stage is not CandidateStage.REFUSED]
-    if not waiting or started or any(c.volume == attempt.pinned for c in waiting):
-        return False
-    return best_candidate(attempt) is not None and not assess_data_loss(status, attempt, recovery_spec).loss_possible
 
 
 def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:

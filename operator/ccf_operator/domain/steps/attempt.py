@@ -26,11 +26,12 @@ from ccf_operator.domain.quorum.service import (
     updated_service,
 )
 from ccf_operator.domain.quorum.survivors import is_fencing_on_time
+from ccf_operator.domain.recovery import waiting
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.fencing import revocably_fenced
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
-from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
+from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks, surpassed_candidates
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
     are_joiners_settled,
@@ -52,18 +53,12 @@ from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
-from ccf_operator.domain.recovery.winner import (
-    ApprovedInAdvance,
-    ForgetPriorNetwork,
-    RecoverInstead,
-    choose,
-    is_awaiting_results,
-    other_candidates_suffice,
-)
+from ccf_operator.domain.recovery.winner import ApprovedInAdvance, ForgetPriorNetwork, RecoverInstead, choose
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.active_site import hand_over, hold_choice, repeat_claim, update_claim
 from ccf_operator.domain.steps.attempt_lifecycle import enter, move
+from ccf_operator.domain.steps.candidate_list import add_needed_candidates, add_older_candidates, drop_older_candidates
 from ccf_operator.domain.steps.candidates import (
     gather_results,
     record_result,
@@ -99,6 +94,8 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         retry_corrected_candidates(draft)
         fence_volumes(draft, loss)
         gather_results(draft)
+        add_needed_candidates(draft)
+        drop_older_candidates(draft)
         _reconcile_candidates(draft, loss)
         if attempt.winner is not None:
             return reconcile_recovered_network(draft, observed, loss)
@@ -112,11 +109,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     choose a winner when the candidates have enough results and the quorum loss is proven.
     """
     attempt = draft.attempt
-    if loss.proven and other_candidates_suffice(draft.status, draft.attempt, draft.spec.recovery):
-        for candidate in attempt.candidates:
-            skip_if_unresponsive(draft, candidate)
-        for candidate in attempt.candidates:
-            skip_if_refused(draft, candidate)
+    _skip_candidates(draft, loss)
     expected = loss.proven or (
         loss.deadlock is not Deadlock.NOT_SHOWN and is_fencing_on_time(draft.status.attempt, draft.now)
     )
@@ -131,7 +124,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     attempt.timeline.fenced_at = attempt.timeline.fenced_at or draft.now
     if attempt.phase is AttemptPhase.FENCING:
         move(attempt, AttemptPhase.RECOVERING)
-    if is_awaiting_results(draft):
+    if waiting.is_awaiting_results(draft):
         enter(attempt, AttemptState(AttemptPhase.RECOVERING))
         return
     attempt.timeline.recovered_at = attempt.timeline.recovered_at or draft.now
@@ -141,6 +134,19 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
         enter(attempt, hold)
     else:
         _make_choice(draft)
+
+
+def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
+    """Record a result for the blocked candidates that the attempt no longer waits for."""
+    attempt = draft.attempt
+    is_lossless = loss.proven and waiting.is_loss_ruled_out(draft)
+    attempt.lossless_since = (attempt.lossless_since or draft.now) if is_lossless else None
+    for candidate, why in waiting.stranded_candidates(draft):
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
+    if waiting.other_candidates_suffice(draft):
+        for candidate in attempt.candidates:
+            skip_if_unresponsive(draft, candidate)
+            skip_if_refused(draft, candidate)
 
 
 def _make_choice(draft: Draft) -> None:
@@ -170,6 +176,9 @@ def _make_choice(draft: Draft) -> None:
                 draft.add(Event(EventReason.STANDING_APPROVAL_APPLIED, applied, warning=True))
             _record_winner(draft, winner)
         case AttemptState(phase, reason, message) as state:
+            if phase is AttemptPhase.AWAITING_APPROVAL and assessment.loss_possible and add_older_candidates(draft):
+                enter(attempt, AttemptState(AttemptPhase.RECOVERING))
+                return
             has_changed = (phase, reason) != (attempt.phase, attempt.reason)
             if phase is AttemptPhase.AWAITING_APPROVAL and reason is not None and has_changed:
                 draft.add(
@@ -194,11 +203,12 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt = draft.attempt
     if attempt.base_attempt is not None:
         attempt_lifecycle.adopt_prior_network(draft)
+    verified = {it.volume: it.survey.last_signed for it in surpassed_candidates(attempt) if it.survey is not None}
     for candidate in attempt.candidates:
         if candidate.result is None:
-            assert candidate.survey is not None
-            surpassed = Judgement(CandidateResult.SURPASSED, tx_id=candidate.survey.last_signed)
-            record_result(draft, candidate, surpassed)
+            end = verified.get(candidate.volume)
+            why = "The candidate had not finished. The other volumes hold all committed data." if end is None else ""
+            record_result(draft, candidate, Judgement(CandidateResult.SURPASSED, why, tx_id=end))
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now

@@ -74,6 +74,8 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             attempt_lifecycle.supersede_attempt(draft, why)
         case rulings.Exclude(candidate, why):
             attempt = draft.attempt
+            if candidate not in attempt.candidates:
+                attempt.candidates.append(candidate)
             attempt.excluded.append(candidate.volume)
             attempt.pinned = attempt.pinned if attempt.pinned != candidate.volume else None
             candidate.result, candidate.detail = CandidateResult.EXCLUDED, why

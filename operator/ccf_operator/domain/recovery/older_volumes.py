@@ -1,0 +1,107 @@
+"""Decides which volumes of a service have a candidate.
+
+A volume is provably older if its node has left the service. It counts toward no quorum, so it cannot rule out a loss.
+It can only reduce one, and it has a candidate only while it may do so.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import annotation_on
+from ccf_operator.domain.recovery.candidates import is_unschedulable
+from ccf_operator.domain.recovery.data_loss.assessment import configurations_to_cover, find_loss_below_mark
+from ccf_operator.domain.recovery.ranking import best_candidate, ends_within, ledger_end
+
+
+def volumes_without_candidate(status: NetworkStatus, attempt: Attempt) -> list[VolumeRecord]:
+    """Return the volumes that hold a ledger of the attempt's service, but have no candidate."""
+    listed = {candidate.volume for candidate in attempt.candidates}
+    of_service = (volume for volume in status.volumes if volume.lineage and volume.service == attempt.base_service)
+    return [volume for volume in of_service if volume.name not in listed]
+
+
+def is_provably_older(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether the node that wrote a volume is outside every configuration that may have been active."""
+    attempt = context.attempt
+    if attempt.base_attempt is not None or volume.possibly_opened or volume.newer_layout is not None:
+        return False
+    if not attempt.configuration or volume.name in attempt.node_volumes.values():
+        return False
+    if any(record.attempt is None for record in context.status.nodes_on_volume(volume.name)):
+        return False  # The members may have trusted that node unobserved.
+    voters = frozenset[str]().union(*(nodes for _, nodes in configurations_to_cover(attempt)))
+    if context.claim(volume.name) is None:
+        return voters <= attempt.node_volumes.keys()
+    writer = _writer(context, volume)
+    return writer is not None and writer not in voters
+
+
+def _writer(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
+    claim = context.claim(volume.name)
+    annotation = annotation_on(claim) if claim is not None else None
+    return annotation.node_id if annotation is not None and annotation.lineage == volume.lineage else None
+
+
+def needs_candidate(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a volume has a candidate regardless of the other results."""
+    is_decided = volume.name == context.attempt.pinned or volume.name in context.attempt.excluded
+    return is_decided or not is_provably_older(context, volume)
+
+
+def may_reduce_loss(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether an older volume may hold a committed transaction that the best ledger lacks.
+
+    A node stops receiving entries soon after its retirement. A ledger that contains the last reconfiguration can
+    therefore be shorter only than those of the nodes that left last, and only if it has lost writes.
+    """
+    attempt = context.attempt
+    best = best_candidate(attempt)
+    if attempt.pinned is not None or context.claim(volume.name) is None:
+        return False
+    if best is None or best.survey is None or best.volume == volume.name:
+        return True
+    if (end := (attempt.older_ledgers or {}).get(volume.name)) is not None:
+        return end > ledger_end(best)
+    if ledger_end(best).seqno < attempt.configuration_seqno:
+        return True
+    has_lost_writes = attempt.base_high_water_mark is None or any(find_loss_below_mark(attempt, best))
+    return has_lost_writes and any(_writer(context, volume) in nodes for nodes in best.survey.configurations)
+
+
+def older_candidates(context: ReadOnlyContext) -> list[tuple[Candidate, VolumeRecord]]:
+    """Return the candidates that the attempt can drop. One that has found a later configuration is evidence."""
+    attempt = context.attempt
+    return [
+        (candidate, volume)
+        for candidate in attempt.candidates
+        if (volume := context.status.volume(candidate.volume)) is not None and not needs_candidate(context, volume)
+        if candidate.survey is None
+        or all(seqno <= attempt.configuration_seqno for seqno in candidate.survey.configuration_seqnos)
+    ]
+
+
+def is_beaten(attempt: Attempt, candidate: Candidate) -> bool:
+    """Return whether a candidate's ledger is verified, and ends within a better one."""
+    best = best_candidate(attempt)
+    if best is None or best is candidate:
+        return False
+    return ends_within(candidate.survey, attempt.base_service, ledger_end(best))
+
+
+def is_capacity_needed(context: ReadOnlyContext) -> bool:
+    """Return whether older candidates must give way to another one, which cannot be scheduled or exceeds a quota.
+
+    After that candidate's start deadline, its host may be gone for good. Older ones then give way only if one of them
+    has started after a long wait too, because it may have taken new capacity first.
+    """
+    older = {volume.name: candidate for candidate, volume in older_candidates(context)}
+    has_overtaken = any(it.unstarted and it.result is CandidateResult.RECOVERED for it in older.values())
+    return any(
+        (candidate.result is None and candidate.stage is CandidateStage.REFUSED)
+        or (is_unschedulable(context, candidate) and (has_overtaken or not candidate.unstarted))
+        for candidate in context.attempt.candidates
+        if candidate.volume not in older
+    )

@@ -1,0 +1,78 @@
+"""Decides which candidates an attempt waits for. It waits only for results that can change its choice.
+
+A skipped candidate must still terminate before the members are asked (rule 10 in docs/development/recovery-rules.md).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from ccf_operator.api.attempt_status import Candidate, CandidateStage
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.recovery import approval
+from ccf_operator.domain.recovery.candidates import is_unschedulable
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.domain.recovery.fencing import is_machine_down
+from ccf_operator.domain.recovery.older_volumes import older_candidates
+from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
+
+GRACE = timedelta(seconds=5)
+"""How long the remaining candidates may take after data loss is ruled out."""
+
+OLDER_UNSCHEDULED = timedelta(seconds=30)
+"""How long an older volume's candidate may be unschedulable. Such a volume is often bound to a host that is gone."""
+
+
+def is_loss_ruled_out(context: ReadOnlyContext) -> bool:
+    """Return whether the best ledger so far provably holds every committed transaction."""
+    return not assess_data_loss(context.status, context.attempt, context.spec.recovery).loss_possible
+
+
+def is_grace_over(context: ReadOnlyContext) -> bool:
+    """Return whether the remaining candidates have had their time. It is unlimited if the best has failed before."""
+    attempt = context.attempt
+    best = best_candidate(attempt)
+    if best is None or best.volume in attempt.tried or attempt.lossless_since is None:
+        return False
+    return context.now - attempt.lossless_since >= GRACE
+
+
+def is_awaiting_results(context: ReadOnlyContext) -> bool:
+    """Return whether the choice of a winner must wait for a candidate that has no result.
+
+    The operator waits for all candidates if the choice may require approval, because a late result can change the
+    token. Otherwise, it waits briefly for those that can still win, or for all if it recovers an earlier attempt.
+    """
+    attempt = context.attempt
+    waiting = [candidate for candidate in attempt.candidates if candidate.result is None]
+    if not waiting or approval.may_be_required(context):
+        return bool(waiting)
+    surpassed = surpassed_candidates(attempt) if attempt.base_attempt is None else []
+    return not is_grace_over(context) and any(candidate not in surpassed for candidate in waiting)
+
+
+def other_candidates_suffice(context: ReadOnlyContext) -> bool:
+    """Return whether the attempt can skip the candidates whose volumes are not fenced or whose pods are refused."""
+    attempt = context.attempt
+    surpassed = surpassed_candidates(attempt)
+    started = (it for it in attempt.candidates if it.node is not None and it.stage is not CandidateStage.REFUSED)
+    have_finished = all(candidate.result is not None or candidate in surpassed for candidate in started)
+    return attempt.lossless_since is not None and (have_finished or is_grace_over(context))
+
+
+def stranded_candidates(context: ReadOnlyContext) -> Iterator[tuple[Candidate, str]]:
+    """Yield the candidates that have no working host and are no longer awaited, each with the reason."""
+    waiting = [candidate for candidate in context.attempt.candidates if candidate.result is None]
+    if is_grace_over(context):
+        for candidate in waiting:
+            record = context.status.node(candidate.node or "")
+            is_down = record is not None and is_machine_down(context.observation.machines, record)
+            if is_down or candidate.stage is CandidateStage.UNSCHEDULED:
+                yield candidate, "The pod has no working Kubernetes node. The other volumes hold all committed data."
+    elif all(is_unschedulable(context, candidate) for candidate in waiting):
+        # Dropped candidates free capacity for the others, so the wait counts from the last change of any pod.
+        since = max((record.state_since or record.planned_at for record in context.status.nodes), default=context.now)
+        for candidate, _ in older_candidates(context):
+            if candidate.result is None and context.now - since >= OLDER_UNSCHEDULED:
+                yield candidate, "The volume has an older ledger, and its pod cannot be scheduled."

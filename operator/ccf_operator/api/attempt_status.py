@@ -50,6 +50,19 @@ class CandidateResult(StrEnum):
     """The operator did not wait for the candidate, because the winner has every committed transaction."""
 
 
+class Deferral(OpenEnum):
+    """Whether a candidate's older ledger files are compared after the opening, or why they are compared first."""
+
+    DEFERRED = "Deferred"
+    AWAITING_SECOND_COPY = "AwaitingSecondCopy"
+    DISABLED = "Disabled"
+    NOT_SCRUBBED = "NotScrubbed"
+    NO_SNAPSHOT = "NoSnapshot"
+    NOT_VERIFIED = "NotVerified"
+    NO_SECOND_COPY = "NoSecondCopy"
+    OTHER = "Other"
+
+
 class AttemptPhase(StrEnum):
     """The phases of a disaster recovery attempt, in order."""
 
@@ -100,7 +113,10 @@ class Survey(StatusModel):
     uncompared_bytes: int | None = Field(
         default=None,
         description="Size in bytes of previously verified files that the init container did not check for changes. A "
-        "separate pod checks them while the candidate runs.",
+        "separate pod checks them while the candidate runs, unless the candidate's `deferral` is Deferred.",
+    )
+    deferrable: Internal[bool | None] = Field(
+        default=None, description="Whether the unchecked files were verified recently, and CCF can open without them."
     )
 
 
@@ -233,6 +249,11 @@ class Candidate(StatusModel):
     compared_at: Internal[Moment | None] = Field(
         default=None, description="Time when the check found that all previously verified files were unchanged."
     )
+    deferral: Deferral | None = Field(
+        default=None,
+        description="Deferred if older files are checked for changes after the service opens. Otherwise, the reason "
+        "why they are checked first. Absent if the init container left no files to check.",
+    )
     compares_first: bool | None = Field(
         default=None,
         description="Whether the candidate checks all files for changes before CCF starts. Set after one of its nodes "
@@ -255,8 +276,9 @@ class Candidate(StatusModel):
 
     @property
     def awaits_comparison(self) -> bool:
-        """Return whether the survey relies on previously verified files that are not yet known to be unchanged."""
-        return self.survey is not None and bool(self.survey.uncompared_bytes) and self.compared_at is None
+        """Return whether previously verified files must still be compared before the survey counts."""
+        is_left = self.survey is not None and bool(self.survey.uncompared_bytes) and self.compared_at is None
+        return is_left and self.deferral is not Deferral.DEFERRED
 
 
 class StandingCase(OpenEnum):

@@ -278,6 +278,12 @@ class Recovery(ApiModel):
         "both before it chooses a winner. The default is about the startup time of that pod. With `0s`, that pod "
         "checks all files.",
     )
+    defer_comparison: bool | None = Field(
+        default=None,
+        description="Whether a recovery can check older ledger files for changes after the service opens. This needs "
+        "scrubbing, a recent verification and a second copy. If false, every file is checked before the operator "
+        "chooses a winner. The default is true, unless you change `compareBeforeStart`.",
+    )
     trust_machine_disks: bool = Field(
         default=False,
         description="If true, the operator assumes that everything a CCF node wrote reached its volume, even if the "

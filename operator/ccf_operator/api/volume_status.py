@@ -188,6 +188,9 @@ class VolumeRecord(StatusModel):
     check: LedgerCheck | None = Field(
         default=None, description="Result of the last scrub, which reads and verifies the committed ledger files."
     )
+    deferred_generation: Internal[int | None] = Field(
+        default=None, description="Generation of the last candidate that left older ledger files to a later scrub."
+    )
     room: StagedDiskSpace | None = Field(
         default=None, description="Disk space on the volume just before its last node started."
     )

@@ -66,7 +66,8 @@ class SurveyReport:
     `possible_later_services` has one sentence for each generation that may hold such a service.
 
     `uncompared_bytes` is the size of previously verified files that were not checked for changes. The survey is valid
-    only if those files are unchanged.
+    only if those files are unchanged. `deferrable` means that they were verified recently, and that CCF can open the
+    service without them.
     """
 
     last_signed: TxID | None
@@ -82,6 +83,7 @@ class SurveyReport:
     later_services: tuple[str, ...] = ()
     possible_later_services: tuple[str, ...] = ()
     uncompared_bytes: int = 0
+    deferrable: bool = False
 
     def to_json(self) -> dict[str, Any]:
         """Return the survey as it appears in a report."""
@@ -99,6 +101,7 @@ class SurveyReport:
             "opened": self.opened,
             **(later if self.possible_later_services else {}),
             **({"uncomparedBytes": self.uncompared_bytes} if self.uncompared_bytes else {}),
+            **({"deferrable": True} if self.deferrable else {}),
         }
 
 
@@ -251,6 +254,7 @@ def _parse_survey(found: dict[str, Any]) -> SurveyReport:
         later_services=_texts(found.get("openedLater")),
         possible_later_services=_texts(found.get("doubts")),
         uncompared_bytes=int(found.get("uncomparedBytes") or 0),
+        deferrable=bool(found.get("deferrable")),
     )
 
 

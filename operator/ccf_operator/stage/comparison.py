@@ -4,25 +4,26 @@ To start the candidate sooner, the `stage` container checks such files only unti
 remaining files into the candidate's generation, and the `compare` command checks them later. The list includes the
 digests, so later changes to the volume's checkpoints do not affect it.
 
-On a standby's volume, only the files that CCF replays are checked, so that a promotion does not read the whole ledger.
+CCF needs only a few of those files to open the service. If `stage` has checked these, a scrub after the opening can
+check the others (see `domain.recovery.deferral`).
 """
 
 from __future__ import annotations
 
 import json
 import time
+from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.contract import layout
 from ccf_operator.stage.checkpoint_file import forget_verified, read_verified, write_verified
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import FOLLOWS_ARCHIVE, read_manifest
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import KnownFile, is_recent, is_unchanged
+from ccf_operator.stage.surveying import KnownFile, KnownFiles, is_recent, is_unchanged
 from ccf_operator.stage.volume_check import check_layout
 
 UNCOMPARED = "uncompared.json"
@@ -42,17 +43,35 @@ def is_recent_copy_of_archive(volume: Path, generations: Sequence[int]) -> bool:
     return is_copy and is_recent(read_verified(volume), time.time())
 
 
-def are_unchanged_after(seqno: int, lineage: Lineage, files: Sequence[KnownFile], reading: Reading) -> bool:
-    """Return whether those of `files` that hold entries after `seqno` match their digests."""
-    earlier = {file.path for file in lineage.committed if file.last is not None and file.last <= seqno}
-    later = [file for file in files if file.path not in earlier]
-    reading.expect(sum(file.size for file in later))
-    return all(is_unchanged(file, reading) for file in later)
+def deferrable_files(files: KnownFiles, snapshot: int | None, reading: Reading, *, is_copy: bool) -> KnownFiles | None:
+    """Compare the files that a candidate needs, and return the others. Return None if their comparison cannot wait.
+
+    A checkpoint of an earlier release does not name the essential entries, so only a copy of an archive relies on it.
+    """
+    is_known = files.verified.public_state().essential is not None and is_recent(files.verified, time.time())
+    if not files.positions or not (is_copy or (is_known and snapshot is not None)):
+        return None
+    return compare_needed_files(files, snapshot or 0, reading)
 
 
-def list_uncompared(volume: Path, generation: Path, files: Sequence[KnownFile]) -> None:
+def compare_needed_files(files: KnownFiles, snapshot: int, reading: Reading) -> KnownFiles | None:
+    """Compare the files after a snapshot or with essential entries. Return the others, or None if one has changed.
+
+    CCF also reads the signature after an essential entry. It is in the same file, because a file ends with a signature.
+    """
+    seqnos = files.verified.public_state().essential or ()
+    essential = {bisect_right(files.ledger, seqno, key=lambda file: file.first) - 1 for seqno in seqnos}
+    positions = {it for it in files.positions if it in essential or (files.ledger[it].last or 0) > snapshot}
+    needed = replace(files, positions=sorted(positions))
+    reading.expect(needed.size)
+    if not all(is_unchanged(file, reading) for file in needed):
+        return None
+    return replace(files, positions=[it for it in files.positions if it not in positions])
+
+
+def list_uncompared(volume: Path, generation: Path, files: KnownFiles) -> None:
     """Record the files that the `compare` command must check for this generation. Raises OSError."""
-    listed = [[str(one.path.relative_to(volume)), one.size, one.digest] for one in files]
+    listed = [(str(file.path).removeprefix(f"{volume}/"), file.size, file.digest) for file in files]
     create_file(generation / UNCOMPARED, json.dumps(listed).encode())
 
 
@@ -67,9 +86,9 @@ def compare(
     check_layout(volume)
     began = clock()
     listed = json.loads((volume / layout.generation(generation) / UNCOMPARED).read_bytes())
-    files = [KnownFile(volume / path, size, digest) for path, size, digest in listed]
-    reading.expect(sum(one.size for one in files))
-    for file in files:
+    reading.expect(sum(size for _, size, _ in listed))
+    for path, size, digest in listed:
+        file = KnownFile(volume / path, size, digest)
         if not is_unchanged(file, reading):
             forget_verified(writable)
             raise Changed(f"{file.path.name} is unreadable or has changed since it was verified.")

@@ -23,6 +23,7 @@ from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan
 from ccf_operator.model.node_command import Command
+from ccf_operator.stage.comparison import compare_needed_files
 from ccf_operator.stage.durable_files import copy_file
 from ccf_operator.stage.generations import generation_numbers, read_manifest
 from ccf_operator.stage.history import (
@@ -37,7 +38,7 @@ from ccf_operator.stage.history import (
     start_from,
 )
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_all_bytes, survey_and_checkpoint
+from ccf_operator.stage.surveying import KnownFiles, Say, survey_all_bytes, survey_and_checkpoint
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.survey import Survey
@@ -228,8 +229,9 @@ def _own_starting_point(
         link_files(own[0].committed, generation / HISTORY, copy_file)
     elif history.service is None:
         link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
-    follows = _files_of_earlier_joiners(volume, generation, last_contiguous_seqno(generation / HISTORY), say, reading)
-    link_files(follows, generation / HISTORY, copy_file)
+    if own is None or history.until is None:  # In a recovery, receiving a few files is faster than checking them all.
+        held = last_contiguous_seqno(generation / HISTORY)
+        link_files(_files_of_earlier_joiners(volume, generation, held, say, reading), generation / HISTORY, copy_file)
     if own is None:
         return None
     lineage, found = own
@@ -250,6 +252,9 @@ def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) 
         return None
     lineage = read_lineage(directories)
     found = survey_and_checkpoint(volume, lineage, say, reading)
+    known = KnownFiles(chain(lineage.committed), found.verified, range(found.verified.skipped))
+    if found.sound and compare_needed_files(known, lineage.committed_end, reading) is None:
+        return None
     ends_in_time = found.last_signed is not None and (history.until is None or found.last_signed <= history.until)
     return (lineage, found) if found.sound and found.service_key == history.service and ends_in_time else None
 

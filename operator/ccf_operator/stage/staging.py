@@ -16,7 +16,7 @@ from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.runtime.disk_sync import sync_files_in
 from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
-from ccf_operator.stage.comparison import are_unchanged_after, is_recent_copy_of_archive, list_uncompared
+from ccf_operator.stage.comparison import deferrable_files, is_recent_copy_of_archive, list_uncompared
 from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.generations import Claimed, Missing, Outdated
 from ccf_operator.stage.history import (
@@ -142,9 +142,9 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
     survey, uncompared = survey_with_comparison_deadline(seconds, volume, lineage, say, reading)
     copied = generations.copy_tail(lineage, directory, survey.unfinished)
     snapshot = _link_history_and_snapshot(volume, plan, lineage, survey, directory, say)
-    if is_copy and are_unchanged_after(snapshot or 0, lineage, uncompared, reading):
-        uncompared = ()
-    if uncompared:
+    if (older := deferrable_files(uncompared, snapshot, reading, is_copy=is_copy)) is not None:
+        uncompared = replace(older, positions=()) if is_copy else older
+    if uncompared.positions:
         list_uncompared(volume, directory, uncompared)
     later = possible_openings(volume, plan, lambda other: survey_on_volume(volume, other, say, reading))
     found = replace(
@@ -152,7 +152,8 @@ def _recover(volume: Path, plan: StagePlan, directory: Path, say: Say, reading: 
         problems=(*survey.problems, *generations.foreign_generations(volume, plan)),
         later_services=tuple(sorted({one.opened for one in later if one.opened is not None})),
         possible_later_services=tuple(one.why for one in later),
-        uncompared_bytes=sum(file.size for file in uncompared),
+        uncompared_bytes=uncompared.size,
+        deferrable=older is not None,
     )
     require_writable(directory)
     require_no_active_writers(volume, plan, first)

@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import math
 import time
-from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -41,6 +40,25 @@ class KnownFile(NamedTuple):
     path: Path
     size: int
     digest: str
+
+
+@dataclass(frozen=True)
+class KnownFiles:
+    """The verified files at some `positions` of a ledger. They are described on demand, to save memory."""
+
+    ledger: Sequence[LedgerFile]
+    verified: VerifiedLedger
+    positions: Sequence[int]
+
+    def __iter__(self) -> Iterator[KnownFile]:
+        for position in self.positions:
+            known = self.verified.files[position]
+            yield KnownFile(self.ledger[position].path, known.size, known.digest)
+
+    @property
+    def size(self) -> int:
+        """The total size in bytes."""
+        return sum(self.verified.files[position].size for position in self.positions)
 
 
 def is_recent(verified: VerifiedLedger, now: float) -> bool:
@@ -74,7 +92,7 @@ def survey_all_bytes(
 
 def survey_with_comparison_deadline(
     seconds: float, volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
-) -> tuple[Survey, Sequence[KnownFile]]:
+) -> tuple[Survey, KnownFiles]:
     """Survey a lineage and store the checkpoints, with at most about `seconds` spent on previously verified files.
 
     Such a file is skipped if the digest of all its bytes is unchanged. When the time is up, the remaining ones are
@@ -83,21 +101,23 @@ def survey_with_comparison_deadline(
     """
     began, ledger = clock(), chain(lineage.committed)
     verified = read_verified(volume).matching_metadata(ledger)
-    known = zip(ledger, verified.files[: verified.skipped], strict=False)
-    left = deque(KnownFile(file.path, it.size, it.digest) for file, it in known)
-    reading.expect(sum(file.size for file in left))
-    while left and clock() - began < seconds:
-        if is_unchanged(left[0], reading):
-            left.popleft()
-            continue
-        # Delete the checkpoints first. If this survey is interrupted, a survey by samples would skip the file.
-        forget_verified(volume)
-        say("changed-since-verified", file=left[0].path.name)
-        verified = verified.first(verified.skipped - len(left))
-        left.clear()
-    reading.expect(-sum(file.size for file in left))
-    found = _survey_after(verified if left else replace(verified, read_at=began), lineage, say, reading, clock)
-    return _remember(volume, found), tuple(left) if found.sound else ()
+    left = KnownFiles(ledger, verified, range(verified.skipped))
+    reading.expect(left.size)
+    for position, file in enumerate(left):
+        if clock() - began >= seconds:
+            break
+        if not is_unchanged(file, reading):
+            # Delete the checkpoints first. If this survey is interrupted, a survey by samples would skip the file.
+            forget_verified(volume)
+            say("changed-since-verified", file=file.path.name)
+            verified = verified.first(position)
+            left = replace(left, positions=())
+            break
+        left = replace(left, positions=left.positions[1:])
+    reading.expect(-left.size)
+    verified = verified if left.positions else replace(verified, read_at=began)
+    found = _survey_after(verified, lineage, say, reading, clock)
+    return _remember(volume, found), left if found.sound else replace(left, positions=())
 
 
 def is_unchanged(file: KnownFile, reading: Reading) -> bool:
@@ -150,9 +170,9 @@ def survey_with_progress(
     from ccf_operator.ccf.ledger.survey import survey_lineage
 
     verified = verified or NOTHING
-    passed_over = {file.path for file in chain(lineage.committed)[: verified.skipped]}
-    files = [file for file in (*lineage.committed, *lineage.tail) if file.path not in passed_over]
-    reading.expect(sum(file.path.stat().st_size for file in files))
+    passed_over = set(chain(lineage.committed)[: verified.skipped])
+    files = [file for file in (*lineage.committed, *lineage.tail) if file not in passed_over]
+    reading.expect(sum(file.stat().st_size for file in files))
 
     def progress(file: LedgerFile, offset: int) -> None:
         if offset == 0:

@@ -18,7 +18,9 @@ NODES_TABLE = "public:ccf.gov.nodes.info"
 CERTIFICATES_TABLE = "public:ccf.gov.nodes.endorsed_certificates"
 SERVICE_TABLE = "public:ccf.gov.service.info"
 SNAPSHOT_EVIDENCE_TABLE = "public:ccf.internal.snapshot_evidence"
-PUBLIC_STATE_TABLES = (NODES_TABLE, CERTIFICATES_TABLE, SERVICE_TABLE, SNAPSHOT_EVIDENCE_TABLE, ENDORSEMENTS_TABLE)
+LEDGER_SECRETS_TABLE = "public:ccf.internal.historical_encrypted_ledger_secret"
+_ESSENTIAL_TABLES = (SERVICE_TABLE, ENDORSEMENTS_TABLE, LEDGER_SECRETS_TABLE)
+PUBLIC_STATE_TABLES = (NODES_TABLE, CERTIFICATES_TABLE, SNAPSHOT_EVIDENCE_TABLE, *_ESSENTIAL_TABLES)
 _SINGLE_KEY = bytes(8)
 _KEPT_CONFIGURATIONS = 4
 
@@ -66,6 +68,9 @@ class PublicState:
     `endorser` is the key of the last service that endorsed its predecessor. The first service endorses itself.
     `certificates` holds each node's certificate (PEM) by node ID. CCF 1.x records it in the nodes table, and later
     releases in the table of endorsed certificates.
+
+    `essential` lists the seqnos of the entries with service identities and ledger secrets. CCF reads them to serve
+    receipts for other entries. It is None after resuming from a checkpoint that does not record them.
     """
 
     def __init__(
@@ -76,6 +81,7 @@ class PublicState:
         snapshots: Iterable[SnapshotEvidence] = (),
         endorser: str | None = None,
         certificates: Mapping[str, str] | None = None,
+        essential: tuple[int, ...] | None = (),
     ) -> None:
         self._status = dict(nodes or {})
         self._configurations = deque(configurations, maxlen=_KEPT_CONFIGURATIONS)
@@ -83,6 +89,7 @@ class PublicState:
         self.snapshots = list(snapshots)
         self.endorser = endorser
         self.certificates = dict(certificates or {})
+        self.essential = essential
 
     @property
     def nodes(self) -> Mapping[str, str]:
@@ -103,6 +110,8 @@ class PublicState:
 
         Raises Unreadable, or BadSignature if a service endorses a service that is not its predecessor.
         """
+        if self.essential is not None and any(table in tables for table in _ESSENTIAL_TABLES):
+            self.essential = (*self.essential, seqno)
         try:
             endorsed = tables.get(CERTIFICATES_TABLE, {})
             if NODES_TABLE in tables:

@@ -1,4 +1,4 @@
-"""What backups and the archive consider when they choose the node whose ledger they copy."""
+"""What to consider when choosing the node whose ledger a backup, the archive or a new node copies."""
 
 from __future__ import annotations
 
@@ -16,3 +16,13 @@ def is_known_as_damaged(network: NetworkStatus, volume: str) -> bool:
     """Return whether the network's status reports damage to the ledger on this volume."""
     found = network.volume(volume)
     return found is not None and found.check is not None and found.check.damage is not None
+
+
+def uncompared_volumes(status: NetworkStatus) -> set[str]:
+    """Return the volumes of live nodes whose older files a recovery skipped, and that no scrub has read since."""
+    return {
+        volume.name
+        for record in status.live_nodes()
+        if (volume := status.volume(record.volume)) is not None and volume.deferred_generation is not None
+        if volume.check is None or volume.check.generation < volume.deferred_generation or not volume.check.whole_at
+    }

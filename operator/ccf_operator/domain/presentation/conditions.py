@@ -33,6 +33,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
 from ccf_operator.domain.governance.operator_member import MEMBERS_CANNOT_OPEN, member_standing, opening_problem
 from ccf_operator.domain.modes import source_result
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.records import receives_traffic
 from ccf_operator.domain.nodes.scrubbing import (
     damaged_spare_volumes,
@@ -484,6 +485,9 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         if check is not None and check.problem is not None:
             unreadable = f"The ledger on volume {volume} could not be verified: {check.problem}"
             return ConditionState(None, "NotReadable", unreadable)
+    if uncompared := sorted(uncompared_volumes(context.status) & checks.keys()):
+        skipped = f"The recovery skipped older ledger files on {listed('volume', uncompared)}. A scrub verifies them."
+        return ConditionState(None, "NotVerifiedYet", skipped)
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
         return ConditionState(None, "NotVerifiedYet")
     unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)

@@ -3,7 +3,7 @@
 The `stage` init container compares files for the time set in `spec.recovery.compareBeforeStart`. A comparer pod does
 the rest, and the candidate counts as recovered only after that pod succeeds. If the comparer does not succeed, the
 candidate gets a new node whose `stage` compares all files. As a result, a comparer never marks a ledger as damaged, and
-no recovery depends on a second pod.
+no recovery depends on a second pod. No comparer runs if the comparison can follow the opening (see `deferral`).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, Deferral
 from ccf_operator.api.node_status import NodeRecord, StageProgress
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CompareLedger, Effect
@@ -96,4 +96,5 @@ def _needs_pod(candidate: Candidate, record: NodeRecord, pod: PodView | None) ->
     is_staged = pod is not None and pod.stage.terminated is not None and pod.stage.terminated.exit_code == 0
     is_staged = is_staged and not (pod is not None and pod.is_staging)  # The node's own pod may run elsewhere.
     is_live = record.ended is None and record.stop is None and record.machine is not None
-    return is_staged and is_live and candidate.awaits_comparison and candidate.result in _MAY_YET_RECOVER
+    is_due = candidate.awaits_comparison and candidate.deferral is not Deferral.AWAITING_SECOND_COPY
+    return is_staged and is_live and is_due and candidate.result in _MAY_YET_RECOVER

@@ -23,6 +23,7 @@ from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import MachineView, Observation, only_reads
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
+from ccf_operator.domain.recovery.deferral import expects_deferral
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.durations import milliseconds
 
@@ -173,7 +174,7 @@ def history_for_candidate(
 
     The node uses no snapshot if this candidate or the winner of an earlier attempt has failed with one.
     """
-    compare_ms = _time_to_compare(spec, candidate)
+    compare_ms = _time_to_compare(status, spec, candidate)
     if candidate.failed_snapshot is not None:
         return LedgerHistory(compare_ms=compare_ms)
     volumes = {one.volume for one in attempt.candidates}
@@ -181,14 +182,14 @@ def history_for_candidate(
     return LedgerHistory(least_snapshot=least_snapshot_of_candidates(status, spec, checks), compare_ms=compare_ms)
 
 
-def _time_to_compare(spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
+def _time_to_compare(status: NetworkStatus, spec: CCFNetworkSpec, candidate: Candidate) -> int | None:
     """Return how many milliseconds `stage` may compare files.
 
     None means that it compares all files, because a comparer pod has failed or cannot mount the volume.
     """
     if candidate.compares_first or spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return None
-    return milliseconds(spec.recovery.compare_before_start)
+    return 0 if expects_deferral(status, spec, candidate) else milliseconds(spec.recovery.compare_before_start)
 
 
 def is_termination_overdue(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> bool:

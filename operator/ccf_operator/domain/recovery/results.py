@@ -106,6 +106,7 @@ def survey_record(found: SurveyReport) -> Survey:
         later_services=list(found.later_services),
         possible_later_services=_shorten(found.possible_later_services),
         uncompared_bytes=found.uncompared_bytes or None,
+        deferrable=found.deferrable or None,
     )
 
 

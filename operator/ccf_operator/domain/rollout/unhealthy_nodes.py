@@ -6,9 +6,12 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
+from ccf_operator.domain.observation import NodeAnswers
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
 
@@ -26,15 +29,13 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
     membership, leader = current_membership(context, observed), observed.leader
     if membership is None or leader is None or leader.consensus is None or leader.commit is None:
         return
-    primary, damaged = context.status.by_node_id(membership.primary), damaged_volumes(context.status)
-    # A new node gets its ledger from the primary. If that ledger is also corrupted, an administrator must step in.
-    has_intact_source = primary is not None and primary.volume not in damaged
+    damaged = damaged_volumes(context.status)
     skewed = _with_wrong_clocks(context)
     for node in membership.following & membership.trusted:
         if (record := context.status.by_node_id(node)) is None:
             continue
         found = None
-        if has_intact_source and record.volume in damaged:
+        if record.volume in damaged and has_intact_source(context.status, leader):
             found = Unhealthy(reason=UnhealthyReason.LEDGER_DAMAGED, since=context.now)
         elif node in membership.behind:
             lag = leader.commit.seqno - leader.consensus.acks[node].seqno
@@ -44,6 +45,20 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
         yield record, _continued(record.unhealthy, found, context.now)
 
 
+def has_intact_source(status: NetworkStatus, leader: NodeAnswers) -> bool:
+    """Return whether a new node can get an intact ledger. If not, an administrator must repair a damaged one.
+
+    A new node may copy the primary's ledger, unless the primary started from a snapshot. Any node can then send it.
+    """
+    doubtful = damaged_volumes(status).keys() | uncompared_volumes(status)
+    needs_snapshot = leader.state is not None and leader.state.startup_seqno > 0
+    return any(
+        record.node_id == leader.node_id or (needs_snapshot and record.serves_complete_ledger)
+        for record in status.live_nodes()
+        if record.volume not in doubtful
+    )
+
+
 def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a responding node has been unhealthy for so long that the operator stops waiting for it."""
     found, answers = record.unhealthy, context.answers(record)
@@ -51,6 +66,10 @@ def is_unhealthy_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
         check = present_check(context.status, record)
         if check is None or check.at <= found.since:
             return False  # The clock may have been corrected since it was measured.
+    if found is not None and found.reason is UnhealthyReason.LEDGER_DAMAGED:
+        volume = context.status.volume(record.volume)
+        if volume is not None and volume.deferred_generation is not None:
+            return answers is not None  # Without the deferral, this node would never have served.
     return found is not None and answers is not None and context.now - found.since >= REPLACED_AFTER
 
 

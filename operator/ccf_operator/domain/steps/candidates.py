@@ -22,6 +22,7 @@ from ccf_operator.domain.observation import PodView, RefusedEffect
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery import candidates, replay, results
 from ccf_operator.domain.recovery.comparison import observe_comparison
+from ccf_operator.domain.recovery.deferral import judge_deferral
 from ccf_operator.domain.recovery.fencing import why_claim_differs
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.sentences import join_sentences
@@ -130,6 +131,9 @@ def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) ->
         return results.judge_recovered_since(candidate, record.ended, deadlines, now)
     pod = draft.pod(record)
     update_candidate(candidate, record, pod, answers, now, candidates.refusal_of_node(draft, record))
+    candidate.deferral = judge_deferral(draft, candidate)
+    if candidate.survey and candidate.survey.deferrable and (volume := draft.status.volume(candidate.volume)):
+        volume.deferred_generation = record.generation
     comparison = observe_comparison(draft, candidate, record)
     candidate.compared, candidate.compared_at = comparison.progress, comparison.finished_at
     candidate.progress_at = replay.last_sign_of_life(candidate, answers, deadlines.progress, now)

@@ -1,0 +1,65 @@
+"""Decides whether a candidate's older ledger files can be compared after the opening instead of before the choice.
+
+CCF opens the service without those files. Damage in them loses nothing if another volume also holds them. A scrub finds
+that damage after the opening, and the operator then replaces the node.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, Deferral
+from ccf_operator.api.spec import CCFNetworkSpec, Recovery
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
+from ccf_operator.domain.nodes.scrubbing import is_scrubbed
+
+_USABLE_RESULTS = (None, CandidateResult.RECOVERED, CandidateResult.SURPASSED)
+
+
+def expects_deferral(status: NetworkStatus, spec: CCFNetworkSpec, candidate: Candidate) -> bool:
+    """Return whether a deferral is likely, so that `stage` should spend no time on the older files."""
+    scrubbed = {volume.name for volume in status.volumes if volume.check is not None and volume.check.newest_snapshot}
+    return _refusal_by_spec(spec) is None and candidate.volume in scrubbed and len(scrubbed) > 1
+
+
+def judge_deferral(context: ReadOnlyContext, candidate: Candidate) -> Deferral | None:
+    """Return whether the files that `stage` did not compare can wait, or why not. Return None if there are none."""
+    survey = candidate.survey
+    if survey is None or not survey.uncompared_bytes:
+        return None
+    if (refusal := _refusal_by_spec(context.spec)) is not None:
+        return refusal
+    if candidate.snapshot is None:
+        return Deferral.NO_SNAPSHOT
+    if not survey.deferrable or is_known_as_damaged(context.status, candidate.volume):
+        return Deferral.NOT_VERIFIED
+    others = [
+        other
+        for other in context.attempt.candidates
+        if other.volume != candidate.volume and other.node is not None and other.result in _USABLE_RESULTS
+        if not is_known_as_damaged(context.status, other.volume)
+    ]
+    if any(is_second_copy(other, candidate) for other in others):
+        return Deferral.DEFERRED
+    return Deferral.AWAITING_SECOND_COPY if any(other.survey is None for other in others) else Deferral.NO_SECOND_COPY
+
+
+def is_second_copy(other: Candidate, candidate: Candidate) -> bool:
+    """Return whether `other` has shown a verified ledger with every entry up to the snapshot of `candidate`."""
+    copy = other.survey
+    own = candidate.survey
+    if copy is None or own is None or copy.last_signed is None or own.last_signed is None:
+        return False
+    is_verified = copy.sound and (copy.deferrable or not other.awaits_comparison)
+    # A ledger that ends in an earlier view can end with entries that never committed.
+    reaches = copy.last_signed.seqno if copy.last_signed.view >= own.last_signed.view else other.snapshot or 0
+    return is_verified and copy.service_key == own.service_key and reaches >= (candidate.snapshot or 0)
+
+
+def _refusal_by_spec(spec: CCFNetworkSpec) -> Deferral | None:
+    is_enabled = spec.recovery.defer_comparison
+    if is_enabled is None:
+        is_enabled = spec.recovery.compare_before_start == Recovery().compare_before_start
+    if not is_enabled:
+        return Deferral.DISABLED
+    return None if is_scrubbed(spec.storage) else Deferral.NOT_SCRUBBED

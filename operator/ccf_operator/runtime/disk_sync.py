@@ -3,8 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
+from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
+
+MANY_FILES = 500
+"""The number of files above which one flush of their file system replaces a flush of each file."""
 
 
 def sync_directory(path: Path) -> None:
@@ -18,12 +24,44 @@ def sync_file(path: Path) -> None:
     _sync(os.open(path, os.O_RDONLY))
 
 
-def sync_files_in(directory: Path) -> None:
-    """Flush a directory and the files in it, which another process wrote, to disk. Raises OSError."""
-    for path in directory.iterdir():
-        if path.is_file():
-            sync_file(path)
-    sync_directory(directory)
+def sync_files_in(*directories: Path) -> None:
+    """Flush directories of one volume and the files in them, which another process wrote, to disk. Raises OSError."""
+    if any(islice(_files_in(*directories), MANY_FILES, None)) and _has_reliable_syncfs(directories[0]):
+        descriptor = os.open(directories[0], os.O_RDONLY)
+        try:
+            call_libc("syncfs", descriptor)
+        finally:
+            os.close(descriptor)
+        return
+    for path in _files_in(*directories):
+        sync_file(path)
+    for directory in directories:
+        sync_directory(directory)
+
+
+def call_libc(function: str, *arguments: int | bytes) -> int:
+    """Make a system call that `os` lacks, and return its result. Raises OSError."""
+    import ctypes
+
+    if (result := int(ctypes.CDLL(None, use_errno=True)[function](*arguments))) < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
+
+
+def is_on_block_device(path: Path) -> bool:
+    """Return whether this kernel keeps a path on a disk, unlike NFS or a sandbox's shared directory. Raises OSError."""
+    return sys.platform == "linux" and os.major(path.stat().st_dev) != 0
+
+
+def _has_reliable_syncfs(path: Path) -> bool:
+    """Before Linux 5.8, syncfs(2) does not report failed writes."""
+    return is_on_block_device(path) and [*map(int, re.findall(r"\d+", os.uname().release))] >= [5, 8]
+
+
+def _files_in(*directories: Path) -> Iterator[Path]:
+    for directory in directories:
+        with os.scandir(directory) as entries:
+            yield from (Path(entry) for entry in entries if entry.is_file())
 
 
 def _sync(descriptor: int) -> None:

@@ -1,7 +1,7 @@
 """Stores a volume's checkpoints, which record the ledger files that are already verified, in `verified/ledger.json`.
 
-The file only saves time. A missing, partial or invalid file is ignored, so it is not synced to disk. A file that a
-later release wrote is neither used nor changed.
+The file only saves time. A missing, partial or invalid file is ignored. It is synced, because a recovery after a power
+cut needs it most. A file that a later release wrote is neither used nor changed.
 """
 
 from __future__ import annotations
@@ -13,13 +13,16 @@ from typing import TYPE_CHECKING
 
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.inputs.limits import CHECKPOINT, read_file
+from ccf_operator.model import stored_formats
 from ccf_operator.model.stored_formats import NewerFormat
+from ccf_operator.runtime.disk_sync import sync_directory, sync_file
 from ccf_operator.runtime.json_log import say
 
 if TYPE_CHECKING:
     from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 
 NAME = "ledger.json"
+_OWN_VERSION = b'\n{"version":%d,' % stored_formats.CHECKPOINT.version
 
 
 def read_verified(volume: Path) -> VerifiedLedger:
@@ -43,7 +46,9 @@ def _load(directory: Path) -> VerifiedLedger:
 
 def _is_newer(directory: Path) -> bool:
     try:
-        _load(directory)
+        with (directory / NAME).open("rb") as file:
+            if _OWN_VERSION not in file.read(100):
+                _load(directory)
     except (OSError, ValueError) as error:
         return isinstance(error, NewerFormat)
     return False
@@ -70,4 +75,6 @@ def write_verified(directory: Path, ledger: VerifiedLedger) -> None:
     directory.mkdir(mode=0o700, exist_ok=True)
     new = directory / f"{NAME}.{os.getpid()}"
     new.write_bytes(dump(ledger))
+    sync_file(new)
     new.replace(directory / NAME)
+    sync_directory(directory)

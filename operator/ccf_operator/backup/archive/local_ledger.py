@@ -99,7 +99,7 @@ class LocalLedger:
         (copy := self.directory / "closing").unlink(missing_ok=True)
         write_pieces(clean_copy(self._open_path, seqno - self._open_chunk + 1, closed=True), copy)
         path = copy.replace(f"{self._open_path}-{seqno}.committed")
-        chunk = LedgerFile(path, self._open_chunk, seqno, committed=True, recovery=False)
+        chunk = LedgerFile(self.directory, path.name, self._open_chunk, seqno, committed=True, recovery=False)
         if not (survey := survey_lineage(Lineage((chunk,), ()), verified=self.closed)).sound:
             raise OSError(f"The volume has corrupted a file. {' '.join(survey.problems)}")
         sync_directory(self.directory)

@@ -148,7 +148,7 @@ class Replica:
             if chunk.first <= until:
                 name = chunk.path.name
                 is_present = (name in closed and chunk.first <= shared) or self._has(chunk.path, stored[name])
-                chunks.append(chunk if is_present else replace(chunk, path=self._incoming / name))
+                chunks.append(chunk if is_present else chunk._replace(directory=self._incoming))
         if not (self._is_resumed and shared >= head.indexed_seqno and closed.issuperset(stored)):
             self._replace_chunks(head, chunks, stored, until)
         self.manifest = manifest

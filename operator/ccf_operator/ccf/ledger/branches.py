@@ -34,9 +34,9 @@ def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -
     The older files are committed, so their names include their last seqno. Files are read only if the generations have
     overlapping entries under different file names. Raises OSError.
     """
-    names = {file.path.name for file in newer}
-    others = [file for file in older if file.path.name not in names]
-    began = _last_run(newer)
+    names = {file.name for file in newer}
+    others = [file for file in older if file.name not in names]
+    began = last_run(newer)
     before = [file for file in others if (file.last or 0) < began]
     if len(before) == len(others):
         return Joined([*newer, *before])
@@ -47,7 +47,7 @@ def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -
             raise Damaged(f"none of the entries that the node wrote from seqno {began} remain")
         same = len({entries.digest(common) for entries in held}) == 1
     except (Damaged, TornTail) as damage:
-        doubt = f"{others[-1].path.name} may belong to another branch of the ledger: {damage}."
+        doubt = f"{others[-1].name} may belong to another branch of the ledger: {damage}."
         return Joined([*newer, *before], doubt)
     if not same:
         return Joined([*newer, *before])
@@ -56,7 +56,7 @@ def join_generations(newer: Sequence[LedgerFile], older: Sequence[LedgerFile]) -
     return Joined([*older, *(file for file in newer if not held[1].cover(file))])
 
 
-def _last_run(files: Iterable[LedgerFile]) -> int:
+def last_run(files: Iterable[LedgerFile]) -> int:
     """Return the first seqno of the last gapless sequence of files, or a value above every seqno if there are none."""
     began, following = 1 << 64, 0
     for file in sorted(files, key=lambda file: file.first):

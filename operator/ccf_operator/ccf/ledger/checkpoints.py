@@ -17,15 +17,19 @@ import hashlib
 import io
 import json
 import os
+import re
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import astuple, dataclass, field, replace
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from xxhash import xxh3_128
 
 from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.public_tables import Configuration, PublicState, ServiceRow, SnapshotEvidence
+from ccf_operator.ccf.ledger.verified_files import VerifiedFile as VerifiedFile
+from ccf_operator.ccf.ledger.verified_files import VerifiedFiles, packed
 from ccf_operator.inputs.limits import load_json
 from ccf_operator.model import stored_formats
 from ccf_operator.model.txid import TxID
@@ -37,31 +41,24 @@ SAMPLES, SAMPLE = 4, 32 << 10
 its end, which holds the position table.
 """
 
+SAMPLED_FILES = 64
+"""The most files that one survey samples. They are spread evenly over the ledger, and change as it grows."""
+
+BODY = 65
+"""The offset of the JSON body in a stored checkpoint."""
+_ROW = re.compile(rb'\["[\w.-]+",[1-9]\d{0,19},[1-9]\d{0,19},"\w*","\w*"\]')
+_FILES = re.compile(rb'"files":\[(%s(?:,%s)*+)\]' % (_ROW.pattern, _ROW.pattern))
+
 _BLOCK = 1 << 18
 """The number of bytes to hash at a time. A block of this size stays in the CPU cache."""
-
-
-class VerifiedFile(NamedTuple):
-    """A committed file at the time it was read.
-
-    `size` is in bytes and `modified` in nanoseconds. `samples` is the hex SHA-256 of the samples. `digest` is the hex
-    XXH3-128 of the whole file, or empty if it is unknown.
-    """
-
-    name: str
-    size: int
-    modified: int
-    samples: str
-    digest: str = ""
 
 
 @dataclass(frozen=True)
 class Checkpoint:
     """The state of a survey after the signature that ends a committed file.
 
-    `files` is the number of files read so far, and `evidence` the number of snapshots that the ledger has recorded.
-    `peaks` are those of the Merkle tree. `endorser` and `certificates` are as in `PublicState`. Checkpoints from
-    previous operator releases have no certificates.
+    `files` is the number of files read so far. `peaks` are those of the Merkle tree. The last three fields are as in
+    `PublicState`. Checkpoints from previous operator releases can lack the last two.
     """
 
     files: int
@@ -70,9 +67,9 @@ class Checkpoint:
     nodes: Mapping[str, str]
     configurations: tuple[Configuration, ...]
     service: ServiceRow | None
-    evidence: int
     endorser: str | None = None
     certificates: Mapping[str, str] = field(default_factory=dict)
+    essential: tuple[int, ...] | None = None
 
 
 @dataclass(frozen=True)
@@ -82,7 +79,7 @@ class VerifiedLedger:
     `read_at` is the Unix time at which the first file was read. Corruption after that time has not been checked for.
     """
 
-    files: tuple[VerifiedFile, ...] = ()
+    files: Sequence[VerifiedFile] = ()
     snapshots: tuple[SnapshotEvidence, ...] = ()
     checkpoints: tuple[Checkpoint, ...] = ()
     read_at: float = 0.0
@@ -92,23 +89,30 @@ class VerifiedLedger:
         """The number of files that a survey skips when it resumes from the last checkpoint."""
         return self.checkpoints[-1].files if self.checkpoints else 0
 
+    def evidence_at(self, checkpoint: Checkpoint) -> int:
+        """Return how many of `snapshots` the ledger had recorded at a checkpoint."""
+        return bisect_right(self.snapshots, checkpoint.last_signed.seqno, key=lambda it: it.evidence_seqno)
+
     def public_state(self) -> PublicState:
         """Return the state of the public tables at the last checkpoint, or the empty state if there is none."""
         if not self.checkpoints:
             return PublicState()
         last = self.checkpoints[-1]
-        snapshots = self.snapshots[: last.evidence]
-        return PublicState(last.nodes, last.configurations, last.service, snapshots, last.endorser, last.certificates)
+        snapshots = self.snapshots[: self.evidence_at(last)]
+        return PublicState(
+            last.nodes, last.configurations, last.service, snapshots, last.endorser, last.certificates, last.essential
+        )
 
     def part_of(self, ledger: Sequence[LedgerFile]) -> VerifiedLedger:
         """Return a copy with only the checkpoints that are valid for `ledger`, a list of committed files in order.
 
-        A checkpoint is valid if every file before it has the same name, size, modification time and samples as when it
-        was verified. At least one file must also follow it, because that file's signatures confirm the checkpoint.
-        Raises OSError.
+        A checkpoint is valid if the files before it have the same names, sizes and modification times as when they were
+        verified, and `SAMPLED_FILES` of them the same samples. At least one file must also follow it, because that
+        file's signatures confirm the checkpoint. Raises OSError.
         """
         alike = self.matching_metadata(ledger)
-        for number, known in enumerate(self.files[: alike.skipped]):
+        for number in reversed(range(alike.skipped - 1, -1, -1 - alike.skipped // SAMPLED_FILES)):
+            known = self.files[number]
             if known.samples != digest_samples(ledger[number].path, known.size):
                 return alike.first(number)
         return alike
@@ -187,8 +191,8 @@ class DigestingReader(io.BufferedReader):
 
 
 def _file_metadata(file: LedgerFile) -> tuple[str, int, int]:
-    stat = file.path.stat()
-    return file.path.name, stat.st_size, stat.st_mtime_ns
+    stat = file.stat()
+    return file.name, stat.st_size, stat.st_mtime_ns
 
 
 def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:
@@ -205,31 +209,44 @@ def spread(checkpoints: Iterable[Checkpoint]) -> tuple[Checkpoint, ...]:
 
 def dump(ledger: VerifiedLedger) -> bytes:
     """Serialize a ledger's checkpoints as a line with the SHA-256 of the body, followed by the JSON body."""
-    body = json.dumps(
+    without_files = json.dumps(
         {
             "version": VERSION,
             "readAt": ledger.read_at,
-            "files": ledger.files,
+            "files": [],
             "snapshots": [[one.evidence_seqno, one.seqno, one.digest] for one in ledger.snapshots],
-            "checkpoints": [_checkpoint_to_json(one) for one in ledger.checkpoints],
+            "checkpoints": [_checkpoint_to_json(one, ledger.evidence_at(one)) for one in ledger.checkpoints],
         },
         separators=(",", ":"),
     ).encode()
-    return hashlib.sha256(body).hexdigest().encode() + b"\n" + body
+    before, key, after = without_files.partition(b'"files":[')
+    content = io.BytesIO()
+    content.write(b"\n" * BODY + before + key)
+    rows = packed(ledger.files).rows[: len(ledger.files)]
+    content.writelines(b"," + row if number else row for number, row in enumerate(rows))
+    content.write(after)
+    content.seek(0)
+    content.write(_digest_line(content.getbuffer()))
+    return content.getvalue()
+
+
+def _digest_line(content: memoryview) -> bytes:
+    return hashlib.sha256(content[BODY:]).hexdigest().encode() + b"\n"
 
 
 def load(content: bytes) -> VerifiedLedger:
     """Parse what `dump` wrote. Raises NewerFormat, or another ValueError for anything else."""
-    digest, _, body = content.partition(b"\n")
-    if digest != hashlib.sha256(body).hexdigest().encode():
+    if not content.startswith(_digest_line(memoryview(content))):
         raise ValueError("the checkpoint does not match its digest")
+    start, end = listed.span(1) if (listed := _FILES.search(content)) else (BODY, BODY)
+    rows = _ROW.findall(content, start, end)  # These stay unparsed, to save memory.
     try:
-        found = load_json(body, "the checkpoint")
+        found = load_json(content[BODY:start] + content[end:], "the checkpoint")
         stored_formats.CHECKPOINT.check(found["version"], "the checkpoint")
         if found["version"] != VERSION:
             raise ValueError(f"the checkpoint has version {found['version']!r}, but version {VERSION} is required")
         return VerifiedLedger(
-            files=tuple(VerifiedFile(*one) for one in found["files"]),
+            files=VerifiedFiles(rows, len(rows)) or packed(VerifiedFile(*row) for row in found["files"]),
             snapshots=tuple(SnapshotEvidence(*one) for one in found["snapshots"]),
             checkpoints=tuple(_checkpoint_from_json(one) for one in found["checkpoints"]),
             read_at=found["readAt"],
@@ -238,7 +255,7 @@ def load(content: bytes) -> VerifiedLedger:
         raise ValueError(f"the checkpoint is malformed: {error!r}") from error
 
 
-def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:
+def _checkpoint_to_json(one: Checkpoint, evidence: int) -> dict[str, Any]:
     return {
         "files": one.files,
         "lastSigned": str(one.last_signed),
@@ -246,9 +263,10 @@ def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:
         "nodes": dict(one.nodes),
         "configurations": [[it.seqno, sorted(it.nodes)] for it in one.configurations],
         "service": None if one.service is None else astuple(one.service),
-        "evidence": one.evidence,
+        "evidence": evidence,  # Only releases before 0.4.0 read this.
         "endorser": one.endorser,
         "certificates": dict(one.certificates),
+        "essential": one.essential,
     }
 
 
@@ -260,7 +278,7 @@ def _checkpoint_from_json(found: dict[str, Any]) -> Checkpoint:
         nodes=found["nodes"],
         configurations=tuple(Configuration(seqno, frozenset(nodes)) for seqno, nodes in found["configurations"]),
         service=None if found["service"] is None else ServiceRow(*found["service"]),
-        evidence=found["evidence"],
         endorser=found["endorser"],
         certificates=found.get("certificates", {}),
+        essential=None if found.get("essential") is None else tuple(found["essential"]),
     )

@@ -6,10 +6,11 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 _NAME = re.compile(r"ledger_(?P<first>\d+)(?:-(?P<last>\d+))?(?P<committed>\.committed)?(?P<recovery>\.recovery)?")
 RECOVERY_SUFFIX = ".recovery"
@@ -17,15 +18,29 @@ SNAPSHOT_NAME = re.compile(r"snapshot_(?P<seqno>\d+)_(?P<evidence>\d+)\.committe
 """The name of a complete snapshot. It is here so that the plugin can check it without loading the ledger reader."""
 
 
-@dataclass(frozen=True)
-class LedgerFile:
+class LedgerFile(NamedTuple):
     """A ledger file that is not marked as ignored. `last` is None if the name has no last seqno."""
 
-    path: Path
+    directory: Path
+    name: str
     first: int
     last: int | None
     committed: bool
     recovery: bool
+
+    @property
+    def path(self) -> Path:
+        """The file's path. It is not stored, because it would more than double the memory for a long ledger."""
+        return self.directory / self.name
+
+    @property
+    def location(self) -> str:
+        """The file's path as a string, which is much faster to build."""
+        return f"{self.directory}/{self.name}"
+
+    def stat(self) -> os.stat_result:
+        """Return the file's current metadata. Raises OSError."""
+        return os.stat(self.location)
 
     @property
     def settled(self) -> bool:
@@ -35,18 +50,29 @@ class LedgerFile:
     @property
     def settled_name(self) -> str:
         """The file name without the `.recovery` suffix."""
-        return self.path.name.removesuffix(RECOVERY_SUFFIX)
+        return self.name.removesuffix(RECOVERY_SUFFIX)
 
 
 def ledger_file(path: Path) -> LedgerFile | None:
     """Parse a file name. Return None if it is not a ledger file, or is marked as ignored."""
-    match = _NAME.fullmatch(path.name)
+    return _parse(path.parent, path.name)
+
+
+def ledger_files(directory: Path) -> list[LedgerFile]:
+    """List a directory's ledger files in order, except symbolic links. Raises OSError."""
+    with os.scandir(directory) as entries:
+        names = [entry.name for entry in entries if entry.is_file(follow_symlinks=False)]
+    return sorted(filter(None, (_parse(directory, name) for name in sorted(names))), key=lambda file: file.first)
+
+
+def _parse(directory: Path, name: str) -> LedgerFile | None:
+    match = _NAME.fullmatch(name)
     if match is None:
         return None
     first, last = int(match["first"]), int(match["last"]) if match["last"] else None
     if last is not None and last < first:
         return None
-    return LedgerFile(path, first, last, bool(match["committed"]), bool(match["recovery"]))
+    return LedgerFile(directory, name, first, last, bool(match["committed"]), bool(match["recovery"]))
 
 
 def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
@@ -61,8 +87,8 @@ def chain(files: Iterable[LedgerFile]) -> list[LedgerFile]:
             if known is None or (known.last or 0) < file.last:
                 longest[file.first] = file
     found: list[LedgerFile] = []
-    following: int | None = 1
-    while following is not None and (file_there := longest.get(following)) is not None:
-        found.append(file_there)
-        following = file_there.last + 1 if file_there.last is not None else None
+    following = 1
+    while following in longest:
+        found.append(longest.pop(following))
+        following = (found[-1].last or 0) + 1
     return found

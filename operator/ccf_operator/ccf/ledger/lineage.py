@@ -6,12 +6,14 @@ an older generation belong to the ledger.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.branches import join_generations
-from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
+from ccf_operator.ccf.ledger.branches import join_generations, last_run
+from ccf_operator.ccf.ledger.files import LedgerFile, ledger_files
+from ccf_operator.contract.layout import HISTORY
 
 
 @dataclass(frozen=True)
@@ -49,25 +51,33 @@ def read_lineage(ledgers: Sequence[Path]) -> Lineage:
     generation. Files from a branch that a recovery did not choose are omitted (see `branches`). If several generations
     have a file with the same name, the newest generation's file is used.
     """
-    generations = [_ledger_files(directory) for directory in ledgers]
-    newest = [f for f in (generations[-1] if generations else []) if not f.settled]
-    files = [f for f in (generations[-1] if generations else []) if f.settled]
+    files = ledger_files(ledgers[-1]) if ledgers else []
+    newest = [f for f in files if not f.settled]
+    files = [f for f in files if f.settled]
     end = _end(files)
     files += [f for f in newest if f.first > end]
     undecided: list[str] = []
-    for older in reversed(generations[:-1]):
-        files, doubt = join_generations(files, [f for f in older if f.settled])
-        undecided += [doubt] if doubt is not None else []
-    committed = sorted((f for f in files if f.settled), key=lambda f: (f.first, f.path.name))
+    has_written = bool(files)
+    has_history = False
+    names = {f.name for f in files}
+    for directory in reversed(ledgers[:-1]):
+        if has_history and directory.name == HISTORY:
+            continue  # Each generation links the whole ledger again, so an older history adds nothing.
+        if not names.issuperset(name for name in os.listdir(directory) if name.endswith(".committed")):
+            files, doubt = join_generations(files, [f for f in ledger_files(directory) if f.settled])
+            undecided += [doubt] if doubt is not None else []
+            names = {f.name for f in files}
+        has_history |= has_written and directory.name == HISTORY and last_run(files) == 1
+    committed = sorted((f for f in files if f.settled), key=lambda f: (f.first, f.name))
     end = _end(committed)
     tail: dict[str, LedgerFile] = {}
     set_aside: list[str] = []
     for file in sorted(newest, key=lambda f: (f.first, f.recovery)):
         if file.first <= end:
             # CCF would treat this stale file as the end of the ledger and lose later entries (CCF facts §4.3).
-            set_aside.append(f"{file.path.name} is ignored because committed files already reach seqno {end}.")
+            set_aside.append(f"{file.name} is ignored because committed files already reach seqno {end}.")
         elif file.settled_name in tail:
-            set_aside.append(f"{file.path.name} is ignored because {file.settled_name} also exists.")
+            set_aside.append(f"{file.name} is ignored because {file.settled_name} also exists.")
         else:
             tail[file.settled_name] = file
     return Lineage(tuple(committed), tuple(tail.values()), tuple(set_aside), tuple(undecided))
@@ -75,8 +85,3 @@ def read_lineage(ledgers: Sequence[Path]) -> Lineage:
 
 def _end(files: Iterable[LedgerFile]) -> int:
     return max((f.last for f in files if f.last is not None), default=0)
-
-
-def _ledger_files(directory: Path) -> list[LedgerFile]:
-    files = (ledger_file(path) for path in directory.iterdir() if path.is_file() and not path.is_symlink())
-    return sorted((f for f in files if f is not None), key=lambda f: (f.first, f.path.name))

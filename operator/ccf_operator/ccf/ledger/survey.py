@@ -45,11 +45,14 @@ from ccf_operator.ccf.ledger.signatures import (
     verify_signature,
 )
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER
+from ccf_operator.ccf.ledger.verified_files import packed
 from ccf_operator.model.txid import TxID
 
 _TABLES = (SIGNATURES_TABLE, SERVICE_SIGNATURES_TABLE, *PUBLIC_STATE_TABLES)
 _MAX_CHECKPOINTS = 64
 """The number of checkpoints above which older ones are thinned out."""
+KEPT_SNAPSHOTS = 2048
+"""A survey can verify this many of the newest snapshots. A busy service records one for each file."""
 Progress = Callable[[LedgerFile, int], None]
 """Called with offset 0 before each file is read, and then periodically with the number of bytes read."""
 
@@ -198,11 +201,7 @@ class _Walk:
         self.torn: list[str] = []
         self.unfinished: dict[Path, int] = {}
         self._deferred: _Signed | None = None
-        self._files = [*lineage.committed, *lineage.tail]
-        self._by_first: dict[int, LedgerFile] = {}
-        for file in sorted(self._files, key=lambda it: (it.committed, it.last or 0)):
-            self._by_first[file.first] = file
-        self._read_files = list(verified.files[: verified.skipped])
+        self._read_files = packed(verified.files[: verified.skipped])
         self._checkpoints = list(verified.checkpoints)
         self._read_at = verified.read_at
         last = verified.checkpoints[-1] if verified.checkpoints else None
@@ -211,6 +210,8 @@ class _Walk:
         self.last_signed = last.last_signed if last is not None else None
         self.last_entry = self.last_signed
         self.signed_service = self.state.service
+        self._files = [file for file in (*lineage.committed, *lineage.tail) if file.first > self.signed_seqno]
+        self._by_first = {file.first: file for file in sorted(self._files, key=lambda it: (it.committed, it.last or 0))}
 
     @property
     def signed_seqno(self) -> int:
@@ -223,9 +224,7 @@ class _Walk:
     @property
     def verified(self) -> VerifiedLedger:
         """The committed files that were verified as intact."""
-        return VerifiedLedger(
-            tuple(self._read_files), tuple(self.state.snapshots), spread(self._checkpoints), self._read_at
-        )
+        return VerifiedLedger(self._read_files, tuple(self.state.snapshots), spread(self._checkpoints), self._read_at)
 
     def run(self, progress: Progress) -> Damaged | OSError | None:
         """Read the remaining files in order. Return the error that stopped the reading, or None if there was none."""
@@ -237,7 +236,7 @@ class _Walk:
 
     def read_piece(self, entries: bytes) -> None:
         """Read entries that end with a signature, and keep only a checkpoint at their end. Raises Damaged."""
-        file = LedgerFile(Path(), self._next_seqno, None, committed=False, recovery=False)
+        file = LedgerFile(Path(), "", self._next_seqno, None, committed=False, recovery=False)
         content = bytes(FILE_HEADER) + entries
         try:
             self._read_entries(BytesIO(content), len(content), file, lambda _file, _offset: None)
@@ -258,23 +257,23 @@ class _Walk:
             except TornTail as torn:
                 self._accept_torn_tail(file, torn)
             except (Damaged, Unreadable, BadSignature) as damage:
-                raise Damaged(f"{file.path.name} is damaged: {damage}") from damage
+                raise Damaged(f"{file.name} is damaged: {damage}") from damage
             after = self._next_seqno
             if file.last is not None and after != file.last + 1:
-                raise Damaged(f"{file.path.name} is incomplete: it ends at seqno {after - 1}")
+                raise Damaged(f"{file.name} is incomplete: it ends at seqno {after - 1}")
             if after == following:
                 break
             if file.committed:
-                self._read_files.append(read)
+                self._read_files = self._read_files.plus(read)
                 self._set_checkpoint()
             following = after
         missing = self._beyond(following)
         if missing:
-            raise Damaged(f"Entries {following} to {missing.first - 1} are missing before {missing.path.name}")
+            raise Damaged(f"Entries {following} to {missing.first - 1} are missing before {missing.name}")
 
     def _accept_torn_tail(self, file: LedgerFile, torn: TornTail) -> None:
         """Record an unfinished file. Raises Damaged if it is committed, or if a gap follows it."""
-        problem = f"{file.path.name} is incomplete: {torn}"
+        problem = f"{file.name} is incomplete: {torn}"
         if file.committed:
             raise Damaged(problem) from torn
         self.unfinished[file.path] = self._next_seqno - file.first
@@ -293,13 +292,17 @@ class _Walk:
                 nodes=dict(self.state.nodes),
                 configurations=self.state.configurations,
                 service=self.state.service,
-                evidence=len(self.state.snapshots),
                 endorser=self.state.endorser,
                 certificates=dict(self.state.certificates),
+                essential=self.state.essential,
             )
         )
         if len(self._checkpoints) > _MAX_CHECKPOINTS:
             self._checkpoints = list(spread(self._checkpoints))
+        if len(self.state.snapshots) > 3 * KEPT_SNAPSHOTS:
+            del self.state.snapshots[: -2 * KEPT_SNAPSHOTS]
+            oldest = self.state.snapshots[KEPT_SNAPSHOTS].evidence_seqno
+            self._checkpoints = [it for it in self._checkpoints if it.last_signed.seqno >= oldest]
 
     def _is_continued(self, file: LedgerFile) -> bool:
         return self._next_seqno > file.first and self._next_seqno in self._by_first
@@ -309,7 +312,7 @@ class _Walk:
 
     def _read(self, file: LedgerFile, progress: Progress) -> str:
         """Read a file and return the digest of all its bytes."""
-        size = file.path.stat().st_size
+        size = file.stat().st_size
         with DigestingReader(file.path) as opened:
             self._read_entries(opened, size, file, progress)
             progress(file, size)

@@ -184,6 +184,6 @@ def test_truncated_checkpoint_file_is_refused(service: WrittenService, tmp_path:
 
 
 def test_older_checkpoints_are_kept_at_increasing_intervals() -> None:
-    every = [Checkpoint(files, TxID(2, files), (), {}, (), None, 0) for files in range(1, 101)]
+    every = [Checkpoint(files, TxID(2, files), (), {}, (), None) for files in range(1, 101)]
     assert [one.files for one in spread(every)] == [36, 68, 84, 92, 96, 98, 99, 100]
     assert spread(spread(every)) == spread(every)

@@ -55,17 +55,18 @@ class LedgerFile(NamedTuple):
 
 def ledger_file(path: Path) -> LedgerFile | None:
     """Parse a file name. Return None if it is not a ledger file, or is marked as ignored."""
-    return _parse(path.parent, path.name)
+    return named_file(path.parent, path.name)
 
 
 def ledger_files(directory: Path) -> list[LedgerFile]:
     """List a directory's ledger files in order, except symbolic links. Raises OSError."""
     with os.scandir(directory) as entries:
         names = [entry.name for entry in entries if entry.is_file(follow_symlinks=False)]
-    return sorted(filter(None, (_parse(directory, name) for name in sorted(names))), key=lambda file: file.first)
+    return sorted(filter(None, (named_file(directory, name) for name in sorted(names))), key=lambda file: file.first)
 
 
-def _parse(directory: Path, name: str) -> LedgerFile | None:
+def named_file(directory: Path, name: str) -> LedgerFile | None:
+    """Like `ledger_file`, but the files of a directory can share its path."""
     match = _NAME.fullmatch(name)
     if match is None:
         return None

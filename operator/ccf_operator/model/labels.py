@@ -107,6 +107,12 @@ SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict"
 MANAGES_SAFE_TO_EVICT = f"{GROUP}/manages-safe-to-evict"
 """Annotation on a node's pod whose `SAFE_TO_EVICT` was set by the operator and not by a user."""
 
+DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt"
+"""Annotation on a pod that keeps Karpenter from removing its Kubernetes node voluntarily."""
+
+WHOLE_SCRUB = f"{GROUP}/whole-scrub"
+"""Label on a node's scrubber that reads the ledger from its first entry."""
+
 SCHEDULING_GATE = f"{GROUP}/recorded"
 """Scheduling gate that keeps a pod without an init container from running until the status records its UID."""
 

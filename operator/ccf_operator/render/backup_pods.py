@@ -237,7 +237,7 @@ def archive_task_pod(
         alongside=status.node(order.node) if order.node is not None else None,
         service_account=service_account(destination),
         extra_labels={labels.ARCHIVE_TASK: run.task.value, **identity_labels(destination)},
-        extra_annotations={labels.SAFE_TO_EVICT: "true", **spec.pods.annotations, labels.SPEC_DIGEST: run.digest},
+        extra_annotations={labels.SPEC_DIGEST: run.digest},
     )
     if follows and not spec.is_confidential:
         pod["spec"] |= follower_terms(network, spec.pods)

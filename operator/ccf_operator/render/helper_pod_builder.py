@@ -82,11 +82,12 @@ def helper_pod(
         body["serviceAccountName"] = account
     if spec.pods.priority_class_name is not None:
         body["priorityClassName"] = spec.pods.priority_class_name
+    for_autoscaler = _for_autoscaler(role, alongside, uses_archive=labels.ARCHIVE_TASK in (extra_labels or {}))
     metadata = owned_metadata(
         network,
         name,
         {**spec.pods.labels, labels.ROLE: role.value, **(extra_labels or {})},
-        {**_for_autoscaler(role, alongside), **spec.pods.annotations, **(extra_annotations or {})},
+        {**for_autoscaler, **spec.pods.annotations, **(extra_annotations or {})},
     )
     return fitted({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": body}, spec.pods, ())
 
@@ -108,14 +109,16 @@ def fitted(
     return {**manifest, "spec": {**manifest["spec"], "containers": [{**container, "resources": resources}]}}
 
 
-def _for_autoscaler(role: labels.Role, alongside: NodeRecord | None) -> dict[str, str]:
+def _for_autoscaler(role: labels.Role, alongside: NodeRecord | None, *, uses_archive: bool) -> dict[str, str]:
     """Return the annotation that lets the Cluster Autoscaler move a pod whose work can simply be repeated elsewhere.
 
     Other helper pods keep their Kubernetes node until they finish. A recovery or a backup waits for them, or they can
-    run nowhere else.
+    run nowhere else. Karpenter evicts pods by default, so backups and restores opt out.
     """
-    is_movable = alongside is None and role in (labels.Role.PROBE, labels.Role.SCRUBBER)
-    return {labels.SAFE_TO_EVICT: "true"} if is_movable else {}
+    if uses_archive or (alongside is None and role in (labels.Role.PROBE, labels.Role.SCRUBBER)):
+        return {labels.SAFE_TO_EVICT: "true"}
+    is_long = role in (labels.Role.COPIER, labels.Role.VERIFIER, labels.Role.RESTORER, labels.Role.SCANNER)
+    return {labels.DO_NOT_DISRUPT: "true"} if is_long else {}
 
 
 def operator_container(

@@ -200,6 +200,7 @@ class Checklist:
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
             *placement.judge_evictions(status),
             *storage.judge_class(spec.storage, classes),
+            *storage.judge_selinux(spec, classes),
             storage.judge_access_mode(spec.storage, destinations),
             storage.judge_durability(spec, status, admitted.get("pod.joiner")),
             *await self._members(network, spec, status),

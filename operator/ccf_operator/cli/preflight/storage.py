@@ -69,6 +69,16 @@ def _binding(name: str, found: Object) -> Finding:
     )
 
 
+def judge_selinux(spec: CCFNetworkSpec, classes: Sequence[Object] | Refused) -> list[Finding]:
+    """Return a warning if the volumes come from EKS Auto Mode, where each pod has its own SELinux level by default."""
+    found = None if isinstance(classes, Refused) else chosen_class(spec.storage, classes)
+    if found is None or found.get("provisioner") != "ebs.csi.eks.amazonaws.com" or spec.pods.se_linux_options:
+        return []
+    message = "On EKS Auto Mode, helper pods can read a node's volume only if they have the same SELinux level."
+    fix = "Set spec.pods.seLinuxOptions.level, for example to s0:c123,c456,c789."
+    return [Finding("storage.selinux", Result.WARNING, message, fix)]
+
+
 def judge_access_mode(storage: Storage, destinations: Sequence[Destination]) -> Finding:
     """Return whether the access mode allows verification and the scheduled backups."""
     check = "storage.access-mode"

@@ -14,13 +14,14 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening, Winner
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord, PodState
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
+from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.quorum.quorum_loss import (
     QuorumLoss,
@@ -37,6 +38,7 @@ from ccf_operator.domain.quorum.service import (
     view_service,
 )
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
+from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded, request_service_choice
@@ -45,6 +47,9 @@ from ccf_operator.model.txid import TxID
 
 JOINER_WAIT_LIMIT = timedelta(seconds=60)
 """How long the attempt waits for a joiner with no running container before it asks the members to vote."""
+
+ATTACH_WAIT_LIMIT = timedelta(minutes=5)
+"""The same limit while a joiner's disk attaches. A cloud may first have to detach it from another Kubernetes node."""
 
 DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)
 """How long a dead end must last to be confirmed. A node shows the same state briefly while it opens the service."""
@@ -314,7 +319,6 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
 
     A joiner that got a new volume only to spread the nodes does not delay the vote if the other nodes are a majority.
     """
-    deadline = context.spec.recovery.candidate_deadline
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
     spreading = [r for r in living if r.placement is not None and r.placement.tentative]
     optional = spreading if len(living) - len(spreading) >= majority(context.spec.nodes) else []
@@ -325,11 +329,16 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
         and r.stop is None
         and r.joined_at is None
         and r not in optional
-        and context.now - r.planned_at <= (deadline if _has_running_container(context, r) else JOINER_WAIT_LIMIT)
+        and context.now <= _awaited_until(context, r)
     ]
 
 
-def _has_running_container(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a joiner's CCF container or `stage` init container is running."""
+def _awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
+    """Return when a joiner stops delaying the vote. Once its pod is scheduled, each state has its own limit."""
     pod = context.pod(record)
-    return pod is not None and (pod.ccf.running or pod.stage.running)
+    if pod is not None and (pod.ccf.running or pod.stage.running):
+        return record.planned_at + context.spec.recovery.candidate_deadline
+    if record.state not in UNTIL_IT_RUNS or is_machine_down(context.observation.machines, record):
+        return record.planned_at + JOINER_WAIT_LIMIT
+    limit = ATTACH_WAIT_LIMIT if record.state is PodState.ATTACHING else JOINER_WAIT_LIMIT
+    return (record.state_since or record.planned_at) + limit

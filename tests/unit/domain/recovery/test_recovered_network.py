@@ -22,6 +22,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
+from ccf_operator.domain.recovery.recovered_network import awaited_joiners
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
 from ccf_operator.domain.steps.attempt_lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.model.txid import TxID
@@ -35,6 +36,7 @@ from unit.domain.given import (
     config,
     configuration,
     context,
+    host_record,
     machine,
     node_id,
     pod,
@@ -265,6 +267,24 @@ def test_joiner_that_is_not_running_delays_the_members_for_one_minute() -> None:
         attempt_of(reconcile(*nodes, answers=recovering_answers("r-a", "j1"), pods=pods, after=61)).phase
         is AttemptPhase.AWAITING_MEMBERS
     )
+
+
+@pytest.mark.parametrize(
+    ("state", "since", "after", "host_is_ready", "is_awaited"),
+    [
+        pytest.param("Attaching", 0, 299, True, True, id="its disk is being reattached"),
+        pytest.param("Attaching", 0, 301, True, False, id="its disk never attaches"),
+        pytest.param("Attaching", 0, 61, False, False, id="its host is down"),
+        pytest.param("Staged", 200, 201, True, True, id="between its containers after a slow attachment"),
+        pytest.param("Unscheduled", 30, 61, True, False, id="no host has capacity"),
+    ],
+)
+def test_scheduled_joiner_delays_the_members_while_its_pod_starts(state, since, after, host_is_ready, is_awaited):
+    starting = joiner("j1", state=state, state_since=at(since), machine=host_record())
+    known = status(winner(), starting, attempt=running_attempt())
+    pods = {"j1": pod("j1", phase="Pending", ccf=ContainerView())}
+    ctx = context(known, after=after, pods=pods, machines={"m1": machine(ready=host_is_ready)})
+    assert bool(awaited_joiners(ctx)) is is_awaited
 
 
 def test_staging_joiner_has_the_same_deadline_as_a_running_joiner() -> None:

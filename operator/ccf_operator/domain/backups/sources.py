@@ -8,7 +8,7 @@ from ccf_operator.api.spec import AccessMode
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.backups.conditions import is_backoff_over, set_incomplete
 from ccf_operator.domain.backups.plan import BackupView
-from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, primary_of
+from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, primary_of, uncompared_volumes
 
 SERVING = (Phase.RUNNING, Phase.DEGRADED)
 
@@ -61,12 +61,15 @@ def find_obstacle(view: BackupView) -> tuple[BackupReason, str] | None:
 def choose_node(network: NetworkStatus, failed: str | None = None) -> NodeRecord | None:
     """Return the best node to copy from, or None if no node is eligible.
 
-    In order of priority, avoid a node with a damaged volume, the node where the last attempt `failed`, and the primary.
+    In order of priority, avoid a node with a damaged volume, the node where the last attempt `failed`, a node with
+    files that a recovery skipped, and the primary.
     """
     primary = primary_of(network)
+    uncompared = uncompared_volumes(network)
 
-    def rank(record: NodeRecord) -> tuple[bool, bool, bool, str]:
-        return is_known_as_damaged(network, record.volume), record.name == failed, record is primary, record.name
+    def rank(record: NodeRecord) -> tuple[bool, bool, bool, bool, str]:
+        is_damaged = is_known_as_damaged(network, record.volume)
+        return is_damaged, record.name == failed, record.volume in uncompared, record is primary, record.name
 
     live = (it for it in network.nodes if it.stop is None and it.ended is None and it.machine)
     return min((it for it in live if it.serves_complete_ledger), key=rank, default=None)

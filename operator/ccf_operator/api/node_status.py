@@ -414,6 +414,9 @@ class NodeRecord(StatusModel):
     preferred_host: Internal[str | None] = Field(
         default=None, description="Kubernetes node to which the volume was still attached when the node was planned."
     )
+    move_deadline: Internal[Moment | None] = Field(
+        default=None, description="Deadline for scheduling a joining node whose volume may have to change hosts."
+    )
     placement: Internal[Placement | None] = Field(
         default=None,
         description="Guidance for the scheduler. It is fixed when a joining node is planned. Absent if the operator "

@@ -293,6 +293,11 @@ class NetworkStatus(StatusModel):
         description="PVCs that hold no ledger and are no longer used, such as those of joining nodes that never "
         "started.",
     )
+    surplus_claims: UnusedClaims | None = Field(
+        default=None,
+        description="PVCs with an old copy of the ledger that no recovery or new node needs. At most 50 are listed, "
+        "and only while the network is healthy.",
+    )
     recovery_token: str | None = Field(
         default=None,
         description="Token that a CCFRecoveryDecision must contain to start a recovery of the open service. It is "

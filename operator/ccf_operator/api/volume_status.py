@@ -125,7 +125,7 @@ class StorageStatus(StatusModel):
 
 
 class UnusedClaims(StatusModel):
-    """The PVCs that hold no ledger and are no longer used."""
+    """PVCs that the network no longer needs."""
 
     names: list[str] = Field(description="Names of the PVCs.")
     command: str = Field(description="Command that deletes these PVCs. The operator never deletes them.")
@@ -145,6 +145,9 @@ class VolumeRecord(StatusModel):
     )
     service: str | None = Field(
         default=None, description="Key fingerprint of the open service that the lineage last belonged to."
+    )
+    continued_by: Internal[str | None] = Field(
+        default=None, description="Key fingerprint of the latest service that follows `service` without any data loss."
     )
     next_generation: int = Field(default=0, description="Generation that the next node on this volume will write.")
     # The status and the plans and reports of `stage` keep the names `doubtful`, `doubts` and `openedLater`. After a
@@ -185,6 +188,11 @@ class VolumeRecord(StatusModel):
         default=None, description="Digest of the storage settings from which the PVC is created."
     )
     machine: str | None = Field(default=None, description="Kubernetes node on which the volume was last used.")
+    zone: str | None = Field(default=None, description="Zone of that Kubernetes node.")
+    left_at: Internal[Moment | None] = Field(default=None, description="Time when the last joined node terminated.")
+    move_failed_at: Internal[Moment | None] = Field(
+        default=None, description="Time when a joining node last failed to use the volume on another Kubernetes node."
+    )
     check: LedgerCheck | None = Field(
         default=None, description="Result of the last scrub, which reads and verifies the committed ledger files."
     )

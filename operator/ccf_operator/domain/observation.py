@@ -311,6 +311,8 @@ class PersistentVolumeView:
     storage_class: str = ""
     capacity: str = ""
     access_modes: tuple[str, ...] = ()
+    affinity: tuple[Mapping[str, frozenset[str]], ...] | None = None
+    """The label values that each term of its node affinity accepts, or None if it has no node affinity."""
 
 
 @dataclass(frozen=True)
@@ -344,6 +346,7 @@ class HostView:
     """Its labels for the zone and for the topology keys in the spec."""
     schedulable: bool = True
     """Whether it is Ready, is not being drained, and has only taints that the network's pods tolerate."""
+    labels: Mapping[str, str] = field(default_factory=dict, compare=False)
 
     def domain(self, key: str) -> str | None:
         """Return its domain for a topology key, or None if it lacks that label."""

@@ -83,7 +83,7 @@ class HostInventory:
                 continue
             tolerated = all(any(_tolerates(one, taint) for one in pods.tolerations) for taint in host.taints)
             domains = {key: host.labels[key] for key in keys if key in host.labels}
-            view = HostView(name, domains, schedulable=host.available and tolerated)
+            view = HostView(name, domains, schedulable=host.available and tolerated, labels=host.labels)
             seen[view.group] += 1
             if seen[view.group] <= HOSTS_PER_GROUP:
                 yield view

@@ -309,7 +309,17 @@ def persistent_volume_view(raw: Mapping[str, Any]) -> PersistentVolumeView:
         storage_class=spec.get("storageClassName") or "",
         capacity=(spec.get("capacity") or {}).get("storage") or "",
         access_modes=tuple(spec.get("accessModes") or ()),
+        affinity=_volume_affinity(spec),
     )
+
+
+def _volume_affinity(spec: Mapping[str, Any]) -> tuple[dict[str, frozenset[str]], ...] | None:
+    """Return the `In` requirements of a PersistentVolume, and leave other operators to the scheduler."""
+    terms = ((spec.get("nodeAffinity") or {}).get("required") or {}).get("nodeSelectorTerms")
+    if not terms:
+        return () if "hostPath" in spec else None  # Another host would mount an empty directory.
+    rules = (term["matchExpressions"] for term in terms if term.get("matchExpressions"))
+    return tuple({it["key"]: frozenset(it["values"]) for it in term if it["operator"] == "In"} for term in rules)
 
 
 def claim_view(raw: Mapping[str, Any], volume: PersistentVolumeView | None = None) -> ClaimView:

@@ -243,6 +243,10 @@ def _lag(answers: NodeAnswers | None, front: TxID | None) -> str:
     return str(max(front.seqno - answers.commit.seqno, 0))
 
 
+_SPARE_ROWS = 10
+"""How many volumes without a node the table shows."""
+
+
 def _volumes(network: Network) -> RenderableType:
     status = network.status
     if status.orphaned_volumes is not None and not status.volumes:
@@ -257,18 +261,24 @@ def _volumes(network: Network) -> RenderableType:
     checks = {volume.name: volume.check for volume in status.volumes if volume.check is not None}
     scrub_columns = ("verified", "snapshot", "free") if checks else ()
     rows = Rows("volume", "generations", "used by", KUBERNETES_NODE, *scrub_columns, network=network.name)
-    for volume in status.volumes:
+    used = {record.volume for record in status.nodes}
+    hidden = [volume.name for volume in status.volumes if volume.name not in used][:-_SPARE_ROWS]
+    shown = [volume for volume in status.volumes if volume.name not in hidden]
+    for volume in shown:
         users = [r for r in status.nodes if r.volume == volume.name and r.ended is None]
         user = f"{users[-1].name} (gen-{users[-1].generation})" if users else "–"
         details = (_verified(volume.check), _snapshot(volume.check), _free(volume.check)) if checks else ()
         rows.add(volume.name, lineage(volume.lineage), user, volume.machine or "–", *details)
-    noted = [(v.name, v.set_aside or v.note) for v in status.volumes]
+    noted = [(v.name, v.set_aside or v.note) for v in shown]
     notes = [part for name, note in noted for part in labelled_paragraphs(f"{name}:", note or "", "warn")]
-    if (unused := status.unused_claims) is not None:
-        notes += [
-            Text(f"Unused PVCs: {', '.join(unused.names)}. To delete them, run:"),
-            Commands(((unused.command, ""),)),
-        ]
+    if hidden:
+        notes.append(Text(f"Older volumes without a node, not shown: {len(hidden)}."))
+    for kind, claims in (("Unused", status.unused_claims), ("Surplus", status.surplus_claims)):
+        if claims is not None:
+            notes.append(Text(f"{kind} PVCs: {', '.join(claims.names)}. To delete them, run:"))
+            notes.append(Commands(((claims.command, ""),)))
+    if status.surplus_claims is not None:
+        notes.append(Text("With the reclaim policy Retain, their PersistentVolumes and disks remain."))
     return titled("Volumes", rows, *notes)
 
 

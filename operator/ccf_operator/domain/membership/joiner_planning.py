@@ -19,18 +19,24 @@ from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import may_backfill
-from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger
+from ccf_operator.domain.membership.ledger_history import (
+    history_for_joiner,
+    is_copying_long_ledger,
+    most_complete_first,
+)
 from ccf_operator.domain.membership.volume_room import lacks_room, refused_for_room_at
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.published_names import published_host
+from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.observation import MachineView
-from ccf_operator.domain.placement.arrivals import Arrival, place_joiner
+from ccf_operator.domain.placement.arrivals import TENTATIVE_SURGE_WAIT, Arrival, place_joiner
 from ccf_operator.domain.placement.departures import Outgoing
+from ccf_operator.domain.placement.topology import other_hosts
 from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
@@ -45,6 +51,12 @@ PLACING = timedelta(seconds=15)
 PLACELESS = timedelta(seconds=30)
 """How long a joiner on an existing volume may be unschedulable if it could run somewhere else."""
 
+NEW_HOST_WAIT = timedelta(minutes=5)
+"""How long a joiner on an existing volume waits for an autoscaler or a reboot if no Kubernetes node is free."""
+
+MOVE_PAUSE = timedelta(minutes=10)
+"""How long a failure to move a volume counts, unless a node joins earlier."""
+
 
 def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
     """Return the recorded joiners of the service, without those that the current recovery attempt created."""
@@ -54,44 +66,51 @@ def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
 def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     """Return the existing volumes that a joiner can use, best first.
 
-    These volumes are left out: those that are too full, those last used on a cordoned Kubernetes node, and those that
+    These volumes are left out: those that are too full, those that must move but may not, and those that
     are set aside, which means marked as unsuitable for joiners. A volume of another storage class than the spec's is
     included only during a recovery or while a node is missing, because the replacement must not wait for a class that
     may not work.
 
-    Volumes on Kubernetes nodes without another CCF node come first. Volumes that ran out of space come last and are
-    retried in turn. The volume that ran out of space most recently is left out if the storage spec has changed since.
+    Volumes on Kubernetes nodes without another CCF node come first, and among them those that lack least. Volumes that
+    ran out of space come last and are retried in turn. The latest is left out if the storage spec has changed since.
+
+    After a failed move, no other volume moves. If Nodes cannot be read, every choice is a guess, so several are tried.
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
     lacks_no_node = context.status.attempt is None and len(context.status.joined_nodes()) >= context.spec.nodes
+    since = max([context.now - MOVE_PAUSE, *(node.joined_at for node in context.status.nodes if node.joined_at)])
+    failed = {it.name for it in context.status.volumes if it.move_failed_at and it.move_failed_at > since}
+    if context.observation.machines is None and len(failed) >= context.spec.nodes:
+        return iter(())
     found = [
         volume
         for volume in unused_volumes(context)
         if volume.set_aside is None
-        and not (volume.machine is not None and is_cordoned(context.observation.machines, volume.machine))
+        and volume.name not in failed
+        and not (failed and _is_displaced(context, volume))
         and not lacks_room(context, volume)
         and not (lacks_no_node and is_of_another_class(context, volume.name))
         and not (volume.name == full and volume.storage != wanted)
     ]
     held = {record.machine.name for record in context.status.live_nodes() if record.machine is not None}
+    apart = context.spec.pods.host_spread is Spread.REQUIRED
 
     def order(volume: VolumeRecord) -> tuple[bool, datetime, bool]:
         refused_at = refused_for_room_at(context.status, volume)
-        return refused_at is not None, refused_at or context.now, volume.machine in held
+        return refused_at is not None, refused_at or context.now, volume.machine in held and not apart
 
-    return iter(sorted(found, key=order))
+    return iter(sorted(most_complete_first(context.status, found), key=order))
 
 
 def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Yield the volumes whose nodes have all terminated and whose Kubernetes node is available.
+    """Yield the volumes whose nodes have all terminated and that some Kubernetes node can attach.
 
     A node that is stopping because a recovery chose a winner does not have to have terminated. A joiner writes its own
     generation, reads no other, and starts when the volume can be mounted.
 
-    The volume of a dead node that is still in the configuration is skipped, because a recovery may need its ledger. If
-    nodes must run on separate Kubernetes nodes, a volume last used on an occupied one is also skipped, because it may
-    be bound there.
+    The volume of a dead node that is still in the configuration is skipped, because a recovery may need its ledger. An
+    unavailable or deleted Kubernetes node may still run, so even a recovery takes only retired nodes' volumes from it.
     """
     attempt = context.status.attempt
     unreachable = {
@@ -100,22 +119,37 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         if candidate.result in (CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.EXCLUDED)
     }
     needed = set(context.status.configuration.nodes) if context.status.configuration and attempt is None else set()
-    held = {record.volume for record in context.status.live_nodes() if not _is_stopping_for_winner(context, record)}
-    apart = context.spec.pods.host_spread is Spread.REQUIRED
-    taken = {it.machine for it in context.status.volumes if apart and it.name in held and it.machine is not None}
+    held = _held_volumes(context)
     for volume in context.status.volumes:
         claim = context.claim(volume.name)
         if claim is None or claim.deleting or claim.phase != "Bound":
             continue
         if volume.name in unreachable or volume.name in held or newer_format(context, claim):
             continue
-        if volume.machine is not None and (
-            volume.machine in taken or not is_machine_available(context.observation.machines, volume.machine)
-        ):
+        if _is_displaced(context, volume) and not other_hosts(context.observation, volume):
             continue
-        if any(record.node_id in needed for record in context.status.nodes_on_volume(volume.name)):
-            continue
-        yield volume
+        is_lost = volume.machine is not None and not is_machine_available(context.observation.machines, volume.machine)
+        members = relevant_node_ids(context.status) if is_lost else needed
+        if not any(record.node_id in members for record in context.status.nodes_on_volume(volume.name)):
+            yield volume
+
+
+def _held_volumes(context: ReadOnlyContext) -> set[str]:
+    return {record.volume for record in context.status.live_nodes() if not _is_stopping_for_winner(context, record)}
+
+
+def _takes_joiner(context: ReadOnlyContext, machine: str) -> bool:
+    """Return whether `hostSpread` allows a joiner on a Kubernetes node."""
+    held = _held_volumes(context) if context.spec.pods.host_spread is Spread.REQUIRED else ()
+    return not any(volume.machine == machine and volume.name in held for volume in context.status.volumes)
+
+
+def _is_displaced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a joiner cannot run on the Kubernetes node that last used a volume."""
+    machines = context.observation.machines
+    if (last := volume.machine) is None:
+        return False
+    return not is_machine_available(machines, last) or is_cordoned(machines, last) or not _takes_joiner(context, last)
 
 
 def _is_stopping_for_winner(context: ReadOnlyContext, record: NodeRecord) -> bool:
@@ -179,8 +213,11 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
         return None
     if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context.status, target, spec):
         return None
-    arrival = Arrival(spec, target.name, wanted.outgoing, wanted.retired, is_recovery=wanted.attempt is not None)
-    (volume, placement), again = place_joiner(context, arrival, _volumes_to_choose_from(context)), None
+    free = _volumes_to_choose_from(context)
+    displaced = {volume.name for volume in free if _is_displaced(context, volume)}
+    arrival = Arrival(spec, target.name, wanted.outgoing, wanted.retired, wanted.attempt is not None, displaced)
+    volume, placement = place_joiner(context, arrival, free)
+    again = None
     if volume is None:
         if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
             return None
@@ -190,11 +227,21 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
     joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
     joiner.join_address = names.authority(host, port)
     joiner.placement = placement
+    if volume.name in displaced or (context.observation.machines is None and volume in free):
+        joiner.move_deadline = context.now + _time_to_move(context, volume, wanted)
     joiner.least_ledger_bytes = known_ledger_bytes(context.status)
     joiner.history = history = history_for_joiner(context, volume, target, spec)
     if history is not None and may_backfill(context, joiner):
         joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
     return NewJoiner(joiner, volume, retries_volume=again is not None)
+
+
+def _time_to_move(context: ReadOnlyContext, volume: VolumeRecord, wanted: WantedJoiners) -> timedelta:
+    """Return how long a joiner may stay unscheduled before the operator stops trying to move its volume."""
+    hosts = other_hosts(context.observation, volume).values()
+    if hosts and wanted.attempt is None and not any(it.schedulable and _takes_joiner(context, it.name) for it in hosts):
+        return NEW_HOST_WAIT
+    return TENTATIVE_SURGE_WAIT if hosts and wanted.outgoing.candidates else PLACELESS
 
 
 def _volumes_to_choose_from(context: ReadOnlyContext) -> list[VolumeRecord]:
@@ -224,7 +271,8 @@ def _volume_to_retry(context: ReadOnlyContext) -> VolumeRecord | None:
     Volumes are retried once `spec.nodes` of them have been set aside for that reason. The volumes may not be the cause,
     and without this limit every failed joiner would leave another PVC behind.
     """
-    set_aside = [volume for volume in unused_volumes(context) if volume.set_aside is not None and volume.unstarted > 0]
+    in_place = (volume for volume in unused_volumes(context) if not _is_displaced(context, volume))
+    set_aside = [volume for volume in in_place if volume.set_aside is not None and volume.unstarted > 0]
     if len(set_aside) < context.spec.nodes:
         return None
     return min(set_aside, key=lambda volume: (volume.unstarted, volume.next_generation))

@@ -22,6 +22,7 @@ from ccf_operator.domain.membership.joiner_planning import (
 )
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
+from ccf_operator.domain.nodes.active_writers import found_active_writer
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
 from ccf_operator.domain.nodes.pod_progress import (
     UNTIL_IT_RUNS,
@@ -66,6 +67,8 @@ class JoinerState(Enum):
     """
     TRUSTED = auto()
     """The members have trusted the joiner."""
+    NOT_MOVED = auto()
+    """The volume could not move to another Kubernetes node. This is not a failure, because the spec is not at fault."""
     ENDED = auto()
     """The joiner terminated before it became part of the service."""
     TARGET_GONE = auto()
@@ -133,6 +136,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.JOINED: _NO_ACTION,
     JoinerState.ORPHANED: Consequence(StopReason.TARGET_GONE),
     JoinerState.TRUSTED: _NO_ACTION,  # Only the members can remove a trusted node.
+    JoinerState.NOT_MOVED: Consequence(StopReason.REPLACED),
     JoinerState.ENDED: Consequence(StopReason.NOT_JOINED, "The node terminated ({why})."),
     JoinerState.TARGET_GONE: Consequence(StopReason.TARGET_GONE, stop_without_primary=StopReason.TARGET_GONE),
     JoinerState.ROLLED_BACK: Consequence(
@@ -177,6 +181,8 @@ def judge_joiner(
         return JoinerState.JOINED, ""
     if record.node_id in trusted:
         return JoinerState.ORPHANED if _is_orphaned(context, record, observed) else JoinerState.TRUSTED, ""
+    if observed.primary is not None and _has_move_failed(context, record):
+        return JoinerState.NOT_MOVED, f"Volume {record.volume} could not move to an available Kubernetes node."
     if record.ended is not None:
         return JoinerState.ENDED, describe_termination(record.ended)
     if observed.primary is not None:
@@ -194,6 +200,8 @@ def judge_joiner(
         return JoinerState.OUTDATED, "The spec has changed."
     if may_have_started(record, pod):
         return JoinerState.RUNNING, ""
+    if record.move_deadline is not None and record.state is PodState.UNSCHEDULED:
+        return JoinerState.STARTING, ""
     if has_placement_failed(context, record):
         return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
     if _is_blocked_by_volume(context, record):
@@ -203,6 +211,15 @@ def judge_joiner(
     if pod is not None and pod.deleting:
         return JoinerState.POD_DELETED, "The pod is being deleted."
     return JoinerState.STARTING, ""
+
+
+def _has_move_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a volume still has a writer, or had to move and was not scheduled or attached in time."""
+    if record.move_deadline is None or record.ended is not None or may_have_started(record, context.pod(record)):
+        return found_active_writer(record)
+    if record.state is PodState.UNSCHEDULED:
+        return context.now > record.move_deadline
+    return record.state is PodState.ATTACHING and has_waited_too_long(record, context.spec.recovery, context.now)
 
 
 def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:

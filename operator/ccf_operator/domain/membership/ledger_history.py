@@ -7,6 +7,7 @@ version (`ccf/versions/upgrades.py`).
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Set
 from datetime import timedelta
 
@@ -129,6 +130,20 @@ def is_known_damaged(volume: VolumeRecord) -> bool:
     that a checkpoint marks as verified, and the pod that found the damage may have left that checkpoint unchanged.
     """
     return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
+
+
+def most_complete_first(status: NetworkStatus, volumes: Iterable[VolumeRecord]) -> list[VolumeRecord]:
+    """Sort spare volumes by how little of the service's ledger they lack."""
+    current = status.attempt.node_volumes.values() if status.attempt is not None else ()
+
+    def completeness(volume: VolumeRecord) -> tuple[float, ...]:
+        is_intact = bool(volume.lineage) and not is_known_damaged(volume)
+        left_at = volume.left_at.timestamp() if volume.left_at else 0  # Release 0.3.0 did not record it.
+        verified = volume.check.up_to.seqno if volume.check and volume.check.up_to else 0
+        recency = (math.inf,) if volume.name in current else (left_at, verified)
+        return is_intact, volume.service == status.service.public_key, *recency
+
+    return sorted(volumes, key=completeness, reverse=True)
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:

@@ -10,7 +10,7 @@ ledger that is already verified (`ccf.ledger.checkpoints`).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.event_reasons import EventReason
@@ -136,12 +136,13 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
                     yield record, pod.created_at, report.damage
 
 
-def scrub_changes(context: ReadOnlyContext) -> Iterator[Effect]:
+def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Iterator[Effect]:
     """Yield the effects that create and delete scrubber pods. Normally only one volume is scrubbed at a time.
 
     A scrubber is deleted when it finishes, or when the network needs the disks, for example for a recovery.
     """
-    observation, spare = context.observation, spare_volumes(context) if _has_settled(context.status) else []
+    observation = context.observation
+    spare = [it for it in spare_volumes(context) if it.name not in surplus] if _has_settled(context.status) else []
     to_measure = {_spare_name(volume): volume for volume in _volumes_to_measure(context)}
     eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
     eligible.update(map(_spare_name, spare), to_measure)

@@ -22,6 +22,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, HostView
 from ccf_operator.domain.placement.departures import Outgoing, cost_after
 from ccf_operator.domain.placement.layout import Cost, Layout
+from ccf_operator.domain.placement.topology import other_hosts
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model.labels import ZONE
 
@@ -47,6 +48,8 @@ class Arrival:
     outgoing: Outgoing
     retired: Set[str]
     is_recovery: bool
+    displaced: Set[str]
+    """The volumes whose last Kubernetes node cannot run the joiner."""
 
 
 @dataclass(frozen=True)
@@ -68,7 +71,10 @@ def place_joiner(
 
     `volumes` is in order of preference. There is no placement if the eligible Kubernetes nodes are unknown.
     """
-    first, pods, observed = next(iter(volumes), None), arrival.spec.pods, context.spec.pods
+    in_place = [volume for volume in volumes if volume.name not in arrival.displaced]
+    first = next(iter(in_place), None)
+    pods = arrival.spec.pods
+    observed = context.spec.pods
     is_same_pool = (pods.node_selector, pods.tolerations) == (observed.node_selector, observed.tolerations)
     if context.observation.hosts is None or not is_same_pool:
         return first, None
@@ -80,16 +86,16 @@ def place_joiner(
     if not options:
         is_last_try, options = True, search(frozenset(), is_last_try=True)
     if not options:
-        return first, Placement()
+        return first or _volume_for_new_host(context, layout, arrival, staying, volumes), Placement()
     best = chosen = _best(options, arrival)
     reusing = [option for option in options if option.volume is not None]
-    if reusing and (is_last_try or not _may_add_volume(context, arrival, len(staying), len(volumes))):
+    if reusing and (is_last_try or not _may_add_volume(context, arrival, len(staying), len(in_place))):
         chosen = _best(reusing, arrival)
     # A volume whose location is unknown may be as good as a new one.
     volume = chosen.volume or next((one for one in volumes if one.machine is None), None)
     leaving = [r.name for r in context.status.nodes if r not in staying and context.pod(r) is not None]
     uncounted = [] if chosen.counts_all else sorted({*leaving, *filter(None, [chosen.leaving])})
-    may_block = (_is_constrained(layout, arrival) and bool(uncounted)) or (volume is None and first is not None)
+    may_block = (_is_constrained(layout, arrival) and bool(uncounted)) or (volume is None and bool(first or reusing))
     placement = Placement(uncounted=uncounted, full_zones=sorted(full), tentative=may_block and not is_last_try)
     # Joiners that are scheduled together would all prefer the same zone. Their constraints keep them apart instead.
     if len(staying) + 1 >= context.spec.nodes and all(record.machine is not None for record in staying):
@@ -97,6 +103,19 @@ def place_joiner(
         if placement.zones and (others := search(full | set(placement.zones), is_last_try=is_last_try)):
             placement.fallback_zones = _preferred_zones(others, _best(others, arrival))
     return volume, placement
+
+
+def _volume_for_new_host(
+    context: ReadOnlyContext, layout: Layout, arrival: Arrival, nodes: list[NodeRecord], volumes: Sequence[VolumeRecord]
+) -> VolumeRecord | None:
+    """Return a volume in the least crowded zone, where an autoscaler may add a host. A recovery takes any zone."""
+    kept = layout.hosts_of(node for node in nodes if node.name not in arrival.outgoing.candidates[:1])
+    zones = [host.domain(ZONE) for host in kept.values()]
+    counts = {host.name: zones.count(host.domain(ZONE)) for host in context.observation.hosts or ()}
+    for volume in () if arrival.is_recovery else volumes:
+        if min(counts.values(), default=0) in map(counts.get, other_hosts(context.observation, volume)):
+            return volume
+    return None
 
 
 def _earlier_failure(context: ReadOnlyContext) -> tuple[frozenset[str], bool]:
@@ -136,10 +155,12 @@ def _options(
     hosts = _expected_hosts(context, layout, staying)
     running = layout.hosts_of(record for record in context.status.nodes if _is_counted(context, record))
     everyone = list((running | hosts).values())
-    places: list[tuple[HostView, VolumeRecord | None]] = [
-        *((layout.host(volume.machine), volume) for volume in volumes if volume.machine is not None),
-        *((host, None) for host in layout.free_hosts({host.name for host in everyone})),
-    ]
+    occupied = {host.name for host in everyone}
+    places: list[tuple[HostView, VolumeRecord | None]] = []
+    for volume in (*volumes, None):
+        if volume is not None and volume.machine is not None and volume.name not in arrival.displaced:
+            places.append((layout.host(volume.machine), volume))
+        places += ((host, volume) for host in layout.free_hosts(occupied, volume))
     options = []
     for leaving in arrival.outgoing.candidates or (None,):
         others = [host for name, host in hosts.items() if name != leaving]
@@ -157,7 +178,8 @@ def _expected_hosts(context: ReadOnlyContext, layout: Layout, nodes: Sequence[No
     for record in nodes:
         volume = context.status.volume(record.volume)
         if record.name not in hosts and volume is not None and volume.machine is not None:
-            hosts[record.name] = layout.host(volume.machine)
+            moved = layout.free_hosts({host.name for host in hosts.values()}, volume) if record.move_deadline else []
+            hosts[record.name] = moved[0] if moved else layout.host(volume.machine)
     for record in nodes:
         if record.name not in hosts and (free := layout.free_hosts({host.name for host in hosts.values()})):
             hosts[record.name] = min(free, key=lambda host: layout.cost([*hosts.values(), host]))

@@ -7,9 +7,16 @@ from collections.abc import Iterable, Sequence, Set
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.pod_settings import Spread
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.observation import HostView, Observation
 from ccf_operator.domain.placement.spread import Crowding, best_spread, crowding
-from ccf_operator.domain.placement.topology import room_per_domain, schedulable_hosts, spread_constraints, spread_keys
+from ccf_operator.domain.placement.topology import (
+    other_hosts,
+    room_per_domain,
+    schedulable_hosts,
+    spread_constraints,
+    spread_keys,
+)
 from ccf_operator.model.labels import HOSTNAME, ZONE
 
 Cost = tuple[Crowding, ...]
@@ -45,14 +52,17 @@ class Layout:
         """Return the Kubernetes node of each scheduled CCF node, by the name of the CCF node."""
         return {record.name: self.host(record.machine.name) for record in records if record.machine is not None}
 
-    def free_hosts(self, occupied: Set[str]) -> list[HostView]:
+    def free_hosts(self, occupied: Set[str], volume: VolumeRecord | None = None) -> list[HostView]:
         """Return the Kubernetes nodes on which a new CCF node can run, with only one of each interchangeable group.
 
-        Kubernetes nodes without a zone are left out if others have one, because the scheduler ranks them last.
+        Kubernetes nodes without a zone are left out if others have one, because the scheduler ranks them last. With
+        a `volume`, only those to which it can move are returned.
         """
+        hosts = self._schedulable if volume is None else other_hosts(self._observation, volume)
         found = {
             (host.group, host.name if host.name in occupied else None): host
-            for host in self._schedulable.values()
+            for host in hosts.values()
+            if host.schedulable
             if not (self._is_exclusive and host.name in occupied) and (host.domain(ZONE) or not self._room)
         }
         return list(found.values())

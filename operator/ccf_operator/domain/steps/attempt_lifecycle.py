@@ -217,6 +217,8 @@ def complete_attempt(draft: Draft) -> None:
         volume.service = winner.public_key
     status.prior_networks = []
     for other in status.volumes:
+        is_continued = attempt.base_service in (other.service, other.continued_by) and not attempt.approved_loss
+        other.continued_by = winner.public_key if is_continued else None
         other.possibly_opened = []
     for record in status.nodes:
         if record.attempt == attempt.number and record.stop is None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Set
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Command, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReason
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -101,13 +101,15 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                 draft.status.join_failures = count_failure(draft.status.join_failures, record, failure, draft.now)
                 message = join_sentences(f"Node {record.name} did not join, so the operator replaces it.", failure)
                 draft.add(Event(EventReason.JOIN_FAILED, message, warning=True))
-            elif state in (JoinerState.OUTDATED, JoinerState.UNSCHEDULED, JoinerState.NO_SPREAD_PLACE):
+            elif what.stop in (StopReason.REPLACED, StopReason.NOT_STARTED):
                 draft.add(
                     Event(
                         EventReason.NODE_REPLACED,
                         join_sentences(f"The operator recreates node {record.name}, which had not started.", why),
                     )
                 )
+            if state is JoinerState.NOT_MOVED and (volume := draft.status.volume(record.volume)) is not None:
+                volume.move_failed_at = draft.now
             if what.sets_volume_aside and (volume := draft.status.volume(record.volume)) is not None:
                 _set_volume_aside(volume, record)
 

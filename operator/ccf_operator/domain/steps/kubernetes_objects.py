@@ -5,15 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import StopReason
-from ccf_operator.domain.adoption.orphaned_volumes import (
-    releases_of_adopted_pods,
-)
+from ccf_operator.domain.adoption.orphaned_volumes import releases_of_adopted_pods
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.archive.archiver import archiver_changes
 from ccf_operator.domain.archive.memory import memory_changes
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
+from ccf_operator.domain.cluster.surplus_volumes import needed_volume_records, surplus_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
@@ -39,9 +38,7 @@ from ccf_operator.domain.nodes.records import (
     needed_records,
     pod_changes,
 )
-from ccf_operator.domain.nodes.scrubbing import (
-    scrub_changes,
-)
+from ccf_operator.domain.nodes.scrubbing import scrub_changes
 from ccf_operator.domain.nodes.sidecars import sidecar_changes
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.protection.write_check import write_checker_changes
@@ -94,7 +91,7 @@ def ensure_pods(draft: Draft) -> None:
         draft.add(*comparer_changes(draft))
         draft.add(*sender_changes(draft))
         draft.add(*archiver_changes(draft))
-        draft.add(*scrub_changes(draft))
+        draft.add(*scrub_changes(draft, surplus_volumes(draft)))
         draft.add(*write_checker_changes(draft))
         draft.add(*probe_changes(draft, host_data_probe(draft)))
         ensure_attempt_pods(draft)
@@ -106,6 +103,7 @@ def ensure_pods(draft: Draft) -> None:
 
 def ensure_other_objects(draft: Draft) -> None:
     """Request the PVCs, shared objects, labels and annotations that the records need."""
+    draft.status.volumes = needed_volume_records(draft)  # This comes first, or a surplus PVC would be recreated.
     draft.add(*primary_label_changes(draft))
     if _may_have_objects(draft):
         draft.add(*claim_changes(draft), *expansion_changes(draft))

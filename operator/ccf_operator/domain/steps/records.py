@@ -19,10 +19,12 @@ from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_ans
 from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.domain.obstacles.tracking import updated_obstacles
 from ccf_operator.domain.pending_events import Event, publication, still_pending
+from ccf_operator.domain.placement.topology import domain_of
 from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import corrections, node_records
+from ccf_operator.model.labels import ZONE
 
 
 def publish_pending_events(draft: Draft) -> None:
@@ -59,6 +61,7 @@ def update_records(draft: Draft) -> None:
         claim = draft.observation.claims.get(volume.name)
         if claim is not None and volume.uid is None:
             volume.uid = claim.uid
+        volume.zone = domain_of(draft.observation, volume.machine, ZONE) or volume.zone
         volume.room = updated_room(draft, volume)
         volume.newer_layout = updated_newer_layout(draft, volume)
     for record in status.nodes:
@@ -75,6 +78,8 @@ def update_records(draft: Draft) -> None:
         record.durability = updated_durability(record, draft.pod(record), draft.observation.syncs.get(record.name))
         node_records.update_state(draft, record)
         record.ended = with_disk_evidence(draft, record)
+        if record.joined_at and record.ended and (used := status.volume(record.volume)):
+            used.left_at = record.ended.at
 
 
 def update_claims(draft: Draft) -> None:

@@ -1,0 +1,103 @@
+"""This module finds the ledger volumes that an administrator can delete, and the records of those that are gone.
+
+A volume is redundant if the nodes have all of its committed transactions. It is surplus if no joiner needs it either.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.status import Phase
+from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
+from ccf_operator.domain.cluster.deletions import volume_on_record
+from ccf_operator.domain.cluster.expansion import is_of_another_class
+from ccf_operator.domain.cluster.newer_formats import newer_format
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.ledger_history import most_complete_first
+from ccf_operator.domain.nodes.records import relevant_node_ids
+from ccf_operator.domain.nodes.scrubbing import is_scrubbed, present_check
+from ccf_operator.domain.placement.topology import other_hosts
+from ccf_operator.domain.protection.write_check import lacks_ledger
+from ccf_operator.model.command_lines import kubectl_command
+
+MAX_LISTED = 50
+"""How many surplus PVCs the status lists at a time."""
+
+
+def find_surplus_claims(context: ReadOnlyContext) -> UnusedClaims | None:
+    """Return the surplus PVCs. The command reads the list when it runs, so an old copy deletes no needed PVC."""
+    mounted = {pod.volume for pod in context.observation.pods.values()}
+    names = sorted(surplus_volumes(context) - mounted)
+    if not names or context.status.phase is not Phase.RUNNING or not _are_nodes_sufficient(context):
+        return None
+    path = "jsonpath={.status.surplusClaims.names[*]}"
+    read = kubectl_command("get", "ccfnetwork", context.name, "-o", path, namespace=context.namespace)
+    delete = kubectl_command("delete", "pvc", namespace=context.namespace)
+    return UnusedClaims(names=names[:MAX_LISTED], command=f"{read} | xargs -r {delete}")
+
+
+def surplus_volumes(context: ReadOnlyContext) -> set[str]:
+    """Return the names of the redundant volumes, except for the best one that each Kubernetes node can attach.
+
+    If the Kubernetes nodes are unknown, the best `spec.nodes` volumes are kept instead.
+    """
+    observation = context.observation
+    covered: set[str | None] = set()
+    surplus = set()
+    redundant = (volume for volume in context.status.volumes if _is_redundant(context, volume))
+    for rank, volume in enumerate(most_complete_first(context.status, redundant)):
+        claim = context.claim(volume.name)
+        if claim is None or claim.deleting or newer_format(context, claim):
+            continue
+        hosts = ({volume.machine} & (observation.machines or {}).keys()).union(other_hosts(observation, volume))
+        is_useful = not hosts <= covered or (observation.hosts is None and rank < context.spec.nodes)
+        if is_useful and volume.set_aside is None and not is_of_another_class(context, volume.name):
+            covered |= hosts
+        else:
+            surplus.add(volume.name)
+    return surplus
+
+
+def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
+    """Return the volume records to keep. The counters keep the names of the others from being used again.
+
+    A deleted PVC keeps its record, and is therefore recreated, if its PersistentVolume may hold a unique ledger.
+    """
+    observation = context.observation
+    gone = {
+        volume.name
+        for volume in context.status.volumes
+        if volume.uid is not None and volume.name not in observation.claims and _is_unreferenced(context, volume)
+        if not volume.lineage or _is_redundant(context, volume) or volume_on_record(observation, volume) is None
+    }
+    dropped = gone if gone and _are_nodes_sufficient(context) else ()
+    return [volume for volume in context.status.volumes if volume.name not in dropped]
+
+
+def _is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    return not (volume.possibly_opened or volume.claimed or any(context.status.nodes_on_volume(volume.name)))
+
+
+def _is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    is_continued = context.status.service.public_key in (volume.service, volume.continued_by)
+    return bool(volume.lineage) and is_continued and _is_unreferenced(context, volume)
+
+
+def _are_nodes_sufficient(context: ReadOnlyContext) -> bool:
+    """Return whether the service is healthy, and nothing suggests that its nodes need another copy of the ledger.
+
+    A recovery may skip old files, so the nodes of a recovered service need a full scrub first. So does a single node.
+    """
+    status = context.status
+    nodes = list(status.live_nodes())
+    if any((status.attempt, status.start, status.prior_networks, status.outdated, status.deletion)):
+        return False
+    if status.quorum.verdict is not Verdict.HEALTHY or relevant_node_ids(status) != {node.node_id for node in nodes}:
+        return False
+    needs_scrub = is_scrubbed(context.spec.storage) and (status.service.recovery_count > 0 or len(nodes) == 1)
+    for node in nodes:
+        check = present_check(status, node)
+        if not node.serves_complete_ledger or node.stop is not None or lacks_ledger(node):
+            return False
+        if (check and (check.damage or check.problem)) or (needs_scrub and not (check and check.whole_at)):
+            return False
+    return len(nodes) >= context.spec.nodes

@@ -8,11 +8,13 @@ nothing.
 from __future__ import annotations
 
 import json
+import os
 import socket
 import ssl
 import time
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -27,7 +29,7 @@ CALL_SECONDS = 1.5
 """The time that a previous node has to present its certificate."""
 
 Footprint = dict[str, tuple[int, int]]
-"""The size and modification time (ns) of each ledger file on a volume, except in the plan's own generation."""
+"""The size and modification time (ns) of the open files and the newest committed file of every other generation."""
 
 
 class ActiveWriterFound(Exception):
@@ -78,16 +80,14 @@ def require_no_active_writers(
 
 
 def _files(volume: Path, plan: StagePlan) -> Footprint:
-    own = directory_name(plan.generation)
     found: Footprint = {}
-    for path in volume.glob(f"gen-*/{LEDGER}/*"):
-        if path.relative_to(volume).parts[0] == own:
-            continue
-        try:
-            stat = path.stat()
-        except FileNotFoundError:
-            continue  # renamed during the listing; the new name counts as a different file
-        found[str(path.relative_to(volume))] = (stat.st_size, stat.st_mtime_ns)
+    for ledger in set(volume.glob(f"gen-*/{LEDGER}/")) - {volume / directory_name(plan.generation) / LEDGER}:
+        names = os.listdir(ledger)
+        committed = sorted(sorted(name for name in names if name.endswith(".committed")), key=len)
+        for name in (*committed[-1:], *(name for name in names if not name.endswith(".committed"))):
+            with suppress(FileNotFoundError):  # renamed during the listing; the new name counts as a different file
+                stat = (ledger / name).stat()
+                found[f"{ledger.relative_to(volume)}/{name}"] = (stat.st_size, stat.st_mtime_ns)
     return found
 
 

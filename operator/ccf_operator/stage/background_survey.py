@@ -7,14 +7,15 @@ files that have not changed (see `surveying`).
 from __future__ import annotations
 
 import threading
+from collections import deque
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
-from ccf_operator.ccf.ledger.files import LedgerFile, chain
-from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_files
+from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.ccf.ledger.survey import survey_lineage
 from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.model.backoff import Backoff
@@ -29,6 +30,8 @@ The number is small because, when the transfer ends, the caller waits for the cu
 """
 _POLL_BACKOFF = Backoff(0.1, 1.0)
 """Seconds between two checks for new files while none arrive."""
+_PAUSE_PER_FILE = 1e-4
+"""Further seconds for each file, so that listings take a constant share of the time."""
 
 
 @contextmanager
@@ -49,25 +52,28 @@ def surveying_in_background(volume: Path, directory: Path, say: Say) -> Iterator
 def _follow(volume: Path, directory: Path, read: int, over: threading.Event, say: Say) -> VerifiedLedger | None:
     """Survey files as they arrive after the first `read`, and return what was verified. Stop at any damage."""
     verified: VerifiedLedger | None = None
-    files: Sequence[LedgerFile] = ()
+    waiting: deque[LedgerFile] = deque()
     delays = iter(_POLL_BACKOFF)
     while not over.is_set():
-        if len(files) <= read and len(files := _committed(directory)) <= read:
-            over.wait(next(delays))
+        if not waiting:
+            if not over.wait(next(delays) + read * _PAUSE_PER_FILE):
+                waiting.extend(_committed(directory)[read:])
             continue
         delays = iter(_POLL_BACKOFF)
-        read = min(read + AT_A_TIME, len(files))
-        lineage = Lineage(tuple(files[:read]), ())
+        files = tuple(waiting.popleft() for _ in range(min(AT_A_TIME, len(waiting))))
+        read += len(files)
         if verified is None:
-            found = survey_on_volume(volume, lineage, lambda *_event, **_fields: None, Reading())
+            found = survey_on_volume(
+                volume, Lineage(tuple(_committed(directory)[:read]), ()), lambda *_event, **_fields: None, Reading()
+            )
         else:
-            found = survey_lineage(lineage, verified=verified)
+            found = survey_lineage(Lineage(files, ()), verified=verified)
         if not found.sound:
             break
         verified = found.verified
-        say("surveyed-meanwhile", upTo=files[read - 1].path.name)
+        say("surveyed-meanwhile", upTo=files[-1].name)
     return verified
 
 
 def _committed(directory: Path) -> Sequence[LedgerFile]:
-    return chain(read_lineage([directory]).committed)
+    return chain(ledger_files(directory))

@@ -101,7 +101,7 @@ def _write_pieces(descriptor: int, pieces: Iterable[Buffer], progress: Callable[
     return written
 
 
-def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None]) -> None:
+def link_file(source: Path | str, target: Path | str, otherwise: Callable[[Path, Path], None]) -> None:
     """Create a hard link at `target`, which must not exist. The caller must sync its directory.
 
     If the file system has no hard links, call `otherwise(source, target)`. Raises FileExistsError or OSError.
@@ -111,7 +111,7 @@ def link_file(source: Path, target: Path, otherwise: Callable[[Path, Path], None
     except OSError as error:
         if error.errno not in NO_LINKS:
             raise
-        otherwise(source, target)
+        otherwise(Path(source), Path(target))
 
 
 def _create(path: Path) -> int:

@@ -98,4 +98,4 @@ def _beginning_at(node: NodeFiles, first: int) -> Offer | None:
     file = ledger_file(Path(node.find(_CHUNKS, f"?since={first}") or ""))
     if file is None or not file.settled or file.first != first or file.last is None:
         return None
-    return node.offer(f"{_CHUNKS}/{file.path.name}", file.last)
+    return node.offer(f"{_CHUNKS}/{file.name}", file.last)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.entries import Damaged, TornTail, read_entries
-from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
+from ccf_operator.ccf.ledger.files import LedgerFile, ledger_files
 from ccf_operator.contract import layout
 from ccf_operator.model.txid import TxID
 
@@ -25,8 +25,7 @@ def has_transaction(volume: Path, generation: int, tx_id: TxID) -> bool:
     for pause in (0.0, *PAUSES):
         time.sleep(pause)
         with suppress(FileNotFoundError):
-            files = (file for path in ledger.iterdir() if (file := ledger_file(path)) is not None)
-            if any(_holds(file, tx_id) for file in files):
+            if any(_holds(file, tx_id) for file in ledger_files(ledger)):
                 return True
     return False
 

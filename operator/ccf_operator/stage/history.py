@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ccf_operator.ccf.ledger.files import LedgerFile, chain
-from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_files
+from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.runtime.disk_sync import sync_directory
@@ -81,14 +81,14 @@ def is_readable_and_proven(snapshot: SnapshotFile, found: Survey, say: Say) -> b
 
 def last_contiguous_seqno(directory: Path) -> int:
     """Return the last seqno that a directory's committed files reach from entry 1 without a gap. Raises OSError."""
-    files = chain(read_lineage([directory]).committed)
+    files = chain(ledger_files(directory))
     return (files[-1].last or 0) if files else 0
 
 
 def link_files(files: Iterable[LedgerFile], directory: Path, otherwise: Callable[[Path, Path], None]) -> None:
     """Hard-link committed files into `directory`. Use `otherwise` if hard links are unsupported. Raises OSError."""
     for file in files:
-        link_file(file.path, directory / file.path.name, otherwise)
+        link_file(file.location, f"{directory}/{file.name}", otherwise)
     sync_directory(directory)
 
 
@@ -117,10 +117,8 @@ def keep_files(directory: Path, files: Iterable[LedgerFile]) -> None:
     """Delete everything except `files` from a directory. The generation's node must not have started.
     Raises OSError.
     """
-    names = {file.path.name for file in files}
-    for path in directory.iterdir():
-        if path.name not in names:
-            path.unlink()
+    for name in set(os.listdir(directory)).difference(file.name for file in files):
+        (directory / name).unlink()
 
 
 def clear(directory: Path) -> None:

@@ -9,11 +9,12 @@ If the plan enables backfill, the joiner starts with only a snapshot, and the le
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Callable, Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from itertools import accumulate
+from itertools import accumulate, islice
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -51,6 +52,9 @@ node does not use them and replicates these entries again.
 
 PARTIAL = ".part"
 """The suffix of a file that is being received. It prevents the file from being used as a ledger file or snapshot."""
+
+_SEARCHED_HISTORIES = 3
+"""How many histories a joiner searches for received files. Each joiner takes over the files of the previous one."""
 
 FREE_SPACE_FACTOR = 1.5
 """The free space that a joiner needs to download its snapshot from a node, as a multiple of the known ledger size.
@@ -189,7 +193,7 @@ def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | 
         return max(history.least_snapshot or 0, history.recent_snapshot)
     cost = own.snapshot.path.stat().st_size
     later = [file for file in chain(ledger.committed) if file.first > own.snapshot.seqno]
-    spared = accumulate(file.path.stat().st_size for file in later)
+    spared = accumulate(file.stat().st_size for file in later)
     return next((file.last for file, size in zip(later, spared, strict=True) if size > cost), None)
 
 
@@ -218,7 +222,8 @@ def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
     Links that were created earlier can be missing, because a transfer may have replaced them with received files.
     """
     keep_files(directory, chunks)
-    link_files((chunk for chunk in chunks if not (directory / chunk.path.name).exists()), directory, copy_file)
+    present = set(os.listdir(directory))
+    link_files((chunk for chunk in chunks if chunk.name not in present), directory, copy_file)
 
 
 def _own_starting_point(
@@ -290,7 +295,8 @@ def _files_of_earlier_joiners(
     others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
     laid_out = (path for path in others if path.parent != generation)
     given = (path for history in laid_out for path in (history, history / INCOMING / HISTORY) if path.is_dir())
-    newest = next((path for path in given if last_contiguous_seqno(path) > after), None)
+    ends = ((path, end) for path in given if (end := last_contiguous_seqno(path)))
+    newest = next((path for path, end in islice(ends, _SEARCHED_HISTORIES) if end > after), None)
     if newest is None:
         return ()
     whole = _intact_prefix(volume, chain(read_lineage([newest]).committed), say, reading)

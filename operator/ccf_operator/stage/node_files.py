@@ -57,7 +57,7 @@ class FileUnavailable(Exception):
     """A node does not respond or does not send a file. The message gives the reason."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, slots=True)
 class Offer:
     """A file of `size` bytes that the node at `source` serves at `path`. Its last entry is `seqno`."""
 

@@ -20,28 +20,33 @@ class OwnedByAnotherUser(PermissionError):
 def require_readable_files(volume: Path) -> None:
     """Check that the manifests and ledgers on a volume are readable. Raises OwnedByAnotherUser or OSError."""
     me = os.geteuid()
-    for path in _needed(volume):
-        wanted = os.R_OK | os.X_OK if path.is_dir() else os.R_OK
+    for path, is_directory in _needed(volume):
+        wanted = os.R_OK | os.X_OK if is_directory else os.R_OK
         if os.access(path, wanted, effective_ids=True):
             continue
         try:
-            owner = path.lstat().st_uid
+            owner = os.lstat(path).st_uid
         except FileNotFoundError:
             continue  # renamed during the listing
         if owner != me:
             raise OwnedByAnotherUser(
-                f"{path.relative_to(volume)} belongs to user {owner}, but this pod runs as user {me}. Set "
+                f"{os.path.relpath(path, volume)} belongs to user {owner}, but this pod runs as user {me}. Set "
                 f"spec.pods.runAsUser to {owner} with userAssignment Fixed, or change the owner of the files to {me}."
             )
 
 
-def _needed(volume: Path) -> Iterator[Path]:
-    """Yield the paths that must be readable, each directory before its contents."""
-    for generation in sorted(volume.glob("gen-*")):
-        yield generation
+def _needed(volume: Path) -> Iterator[tuple[Path | str, bool]]:
+    """Yield the paths that must be readable, and whether each is a directory. Directories precede their contents.
+
+    The files of an older history are left out if this user linked them, because they passed the check then.
+    """
+    generations = sorted(volume.glob("gen-*"), key=lambda path: (len(path.name), path.name))
+    for generation in generations:
+        yield generation, generation.is_dir()
         if (generation / MANIFEST).is_file():
-            yield generation / MANIFEST
-        for directory in (generation / HISTORY, generation / LEDGER):
-            if directory.is_dir():
-                yield directory
-                yield from (path for path in directory.iterdir() if not path.is_symlink())
+            yield generation / MANIFEST, False
+        for directory in filter(Path.is_dir, (generation / HISTORY, generation / LEDGER)):
+            yield directory, True
+            if directory.name == LEDGER or generation == generations[-1] or directory.stat().st_uid != os.geteuid():
+                with os.scandir(directory) as entries:
+                    yield from ((entry.path, entry.is_dir()) for entry in entries if not entry.is_symlink())

@@ -106,4 +106,4 @@ def _free_bytes(path: Path) -> int | None:
 
 
 def _size(files: Iterable[LedgerFile]) -> int:
-    return sum(file.path.stat().st_size for file in files)
+    return sum(file.stat().st_size for file in files)

@@ -169,7 +169,7 @@ def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) ->
     damage = None if survey.sound else " ".join(survey.problems)
     if damage is None and follows > committed.committed_end + 1:
         damage = f"Entries {committed.committed_end + 1} to {follows - 1} are missing."
-    return _Verified(survey, damage, sum(file.path.stat().st_size for file in committed.committed))
+    return _Verified(survey, damage, sum(file.stat().st_size for file in committed.committed))
 
 
 def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], kept: int, proven: int, say: Say) -> None:

@@ -117,13 +117,9 @@ def _sync_inherited_files(volume: Path, plan: StagePlan, report: Report) -> Repo
     Those files can still be in the page cache, and a link is only as durable as its target. A failure does not stop the
     node, because the survey has judged the ledger. The report then claims no durability.
     """
-    generations_read = (*plan.lineage, plan.generation)
+    ledgers = ledger_directories(volume, (*plan.lineage, plan.generation))
     try:
-        for directory in (
-            *ledger_directories(volume, generations_read),
-            *snapshot_directories(volume, [plan.generation]),
-        ):
-            sync_files_in(directory)
+        sync_files_in(*ledgers, *snapshot_directories(volume, [plan.generation]))
     except OSError as error:
         failed = SyncCheck(problem=f"The earlier ledger could not be synced: {error.strerror}.")
         return replace(report, sync=failed if report.sync is not None else None)

@@ -19,7 +19,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field, replace
-from io import BufferedIOBase, BufferedReader
+from io import BufferedIOBase, BufferedReader, FileIO
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
@@ -61,7 +61,7 @@ class TransferFailed(Exception):
 class _Offered:
     """The files to send, each with its target directory, and the number of bytes that a backfill adds later."""
 
-    files: Sequence[tuple[str, Path]] = ()
+    files: Sequence[tuple[str, str]] = ()
     backfilled: int = 0
 
 
@@ -77,9 +77,9 @@ def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
     lineage = recorded_lineage(volume, generation)
     ledger = read_lineage(ledger_directories(volume, lineage))
 
-    def missing_files(chunks: Sequence[LedgerFile], proving: Iterable[LedgerFile]) -> list[tuple[str, Path]]:
-        before = [(HISTORY, file.path) for file in chunks if (file.last or 0) > request.after]
-        return [*before, *((EVIDENCE, file.path) for file in proving)]
+    def missing_files(chunks: Sequence[LedgerFile], proving: Iterable[LedgerFile]) -> list[tuple[str, str]]:
+        before = [(HISTORY, file.location) for file in chunks if (file.last or 0) > request.after]
+        return [*before, *((EVIDENCE, file.location) for file in proving)]
 
     if request.part is Part.CHUNKS:
         chunks = chunks_up_to(ledger.committed, request.least)
@@ -90,13 +90,12 @@ def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
             break
         is_wanted = request.before == 0 or snapshot.seqno < request.before
         if chunks is not None and is_wanted and _is_readable(snapshot.path):
-            if (
-                request.part is Part.SNAPSHOT
-            ):  # include the backfill size, so that no node starts on a volume that is too small
-                rest = sum(file.path.stat().st_size for file in chain(ledger.committed))
-                return _Offered([(SNAPSHOTS, snapshot.path)], rest)
+            if request.part is Part.SNAPSHOT:
+                # Include the backfill size, so that no node starts on a volume that is too small.
+                rest = sum(file.stat().st_size for file in chain(ledger.committed))
+                return _Offered([(SNAPSHOTS, str(snapshot.path))], rest)
             later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
-            return _Offered([(SNAPSHOTS, snapshot.path), *missing_files(chunks, [*later, *ledger.tail])])
+            return _Offered([(SNAPSHOTS, str(snapshot.path)), *missing_files(chunks, [*later, *ledger.tail])])
     return _Offered()
 
 
@@ -133,7 +132,7 @@ def send(volume: Path, generation: int, token: str, address: tuple[str, int], sa
             found, size = _open(volume, generation, request, opened)
             _write_line(stream, {"mac": _mac(token, _SENDER, certificate), "files": len(found), "bytes": size})
             for directory, path, file in found:
-                _send_file(stream, directory, path, file, say)
+                _send_file(stream, directory, Path(path), file, say)
             stream.flush()
             _read_line(stream)
 
@@ -148,19 +147,21 @@ def _request(message: dict[str, object]) -> HistoryRequest:
 
 def _open(
     volume: Path, generation: int, request: HistoryRequest, opened: contextlib.ExitStack
-) -> tuple[list[tuple[str, Path, BufferedReader | None]], int]:
+) -> tuple[list[tuple[str, str, BufferedReader | None]], int]:
     """Return the files to send, and the disk space in bytes that the joiner needs.
 
     Each file is a tuple of its target directory, its path and an open file or None. The running node can rename or
-    remove files that are not part of the history, so those are opened now, and `opened` closes them.
+    remove snapshots and uncommitted files, so those are opened now, and `opened` closes them.
     """
+
+    def held_open(directory: str, path: str) -> BufferedReader | None:
+        is_stable = directory != SNAPSHOTS and path.endswith(".committed")
+        return None if is_stable else opened.enter_context(BufferedReader(FileIO(path)))
+
     while True:
         offered = _offer(volume, generation, request)
         try:
-            found = [
-                (directory, path, None if directory == HISTORY else opened.enter_context(path.open("rb")))
-                for directory, path in offered.files
-            ]
+            found = [(directory, path, held_open(directory, path)) for directory, path in offered.files]
         except FileNotFoundError:
             continue  # the node renamed the file in the meantime
         size = sum(os.stat(path if file is None else file.fileno()).st_size for _, path, file in found)

@@ -224,6 +224,8 @@ class Claim:
     """Whether its PersistentVolume was deleted. Pods that use it keep running."""
     name: str = ""
     volume: str = ""
+    affinity: tuple[dict[str, frozenset[str]], ...] | None = None
+    """The node affinity of its PersistentVolume."""
     """The name of its PersistentVolume, which is never reused."""
 
 
@@ -913,6 +915,7 @@ class Kubernetes:
                 "Retain" if claim.retained else "Delete",
                 claim=("default", claim.name or name.removeprefix("pv-")),
                 claim_uid=claim.uid,
+                affinity=claim.affinity,
             )
             for name, claim in (bound | self.released).items()
         }

@@ -70,6 +70,7 @@ class ZonedKubernetes(Kubernetes):
         ]
         if feasible:
             pod.machine = claim.machine = min(feasible, key=lambda machine: self._penalties(terms, machine))
+            claim.affinity = ({labels.HOSTNAME: frozenset({pod.machine})},)
 
     def _count(self, term, machine, *, terminating):
         """Count the pods that a term selects in the domain of a Kubernetes node."""

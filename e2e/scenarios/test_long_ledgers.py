@@ -86,9 +86,9 @@ def test_recovery_uses_a_snapshot_after_the_volume_that_created_it_is_lost(
     bank.check_nothing_is_missing()
 
 
-def _verified_idle_network(network: NewNetwork) -> Network:
-    """Return a scrubbed network that leaves all comparisons to helper pods, with files that samples do not cover."""
-    bank = network(spec={**LONG, "recovery": {"compareBeforeStart": "0s"}, "storage": {"scrubInterval": "5s"}}).open()
+def _verified_idle_network(network: NewNetwork, **recovery: str) -> Network:
+    """Return a scrubbed network with files that samples do not cover."""
+    bank = network(spec={**LONG, "recovery": recovery, "storage": {"scrubInterval": "5s"}}).open()
     bank.write()
     lengthen_ledger(bank.interface(bank.primary()), 5 * SNAPSHOT_INTERVAL, SIZE)
     bank.write()
@@ -106,17 +106,11 @@ def _verified_idle_network(network: NewNetwork) -> Network:
 @pytest.mark.alone
 def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewNetwork, operator: Operator) -> None:
     """CCF does not read the file, and its size and modification time are unchanged since it was verified."""
-    bank = _verified_idle_network(network)
+    bank = _verified_idle_network(network, compareBeforeStart="0s")
     corrupted = min(bank.volumes())
     with operator.stopped():
         bank.kill(*bank.trusted())
-        closed = sorted(
-            _files(bank, corrupted, "ledger_*.committed"), key=lambda it: int(re.findall(r"\d+", it.name)[0])
-        )
-        file = next(path for path in closed if path.stat().st_size > 5 * SAMPLE)
-        before = file.stat()
-        bank.setting.faults.flip(bank.kubectl, corrupted, f"gen-0/ledger/{file.name}", SAMPLE)
-        os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+        _corrupt_older_history(bank, corrupted)
     candidates = {one["volume"]: one for one in bank.wait_for_winner()["candidates"]}
     found = candidates.pop(corrupted)
     assert found["comparesFirst"]
@@ -126,6 +120,35 @@ def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewN
     assert corrupted not in map(bank.volume_of, bank.trusted())
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
+
+
+@pytest.mark.extended
+@pytest.mark.alone
+def test_winner_with_damaged_older_history_opens_and_is_replaced(network: NewNetwork, operator: Operator) -> None:
+    bank = _verified_idle_network(network)
+    corrupted = min(bank.volumes())  # It wins among equal ledgers.
+    with operator.stopped():
+        bank.kill(*bank.trusted())
+        _corrupt_older_history(bank, corrupted)
+    candidates = {candidate["volume"]: candidate for candidate in bank.wait_for_winner()["candidates"]}
+    assert candidates[corrupted]["deferral"] == "Deferred"
+    opened = bank.let_members_act_until("the service opens", lambda status: bool(status.get("history")))
+    assert opened["history"][0]["winnerVolume"] == corrupted
+    bank.wait_for("the damage is reported", lambda _: bank.condition("LedgersIntact")["status"] == "False")
+    bank.let_members_act_until("the damage is repaired", lambda _: bank.condition("LedgersIntact")["status"] == "True")
+    bank.let_members_recover()
+    assert corrupted not in map(bank.volume_of, bank.trusted())
+    bank.check_every_node_gives_receipts()
+    assert bank.missing() == []
+
+
+def _corrupt_older_history(bank: Network, volume: str) -> None:
+    """Change a byte between the samples of the second large file. The first can hold the service's identity."""
+    closed = sorted(_files(bank, volume, "ledger_*.committed"), key=lambda it: int(re.findall(r"\d+", it.name)[0]))
+    file = [path for path in closed if path.stat().st_size > 5 * SAMPLE][1]
+    before = file.stat()
+    bank.setting.faults.flip(bank.kubectl, volume, f"gen-0/ledger/{file.name}", SAMPLE)
+    os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
 def _files(bank: Network, volume: str, pattern: str) -> list[Path]:

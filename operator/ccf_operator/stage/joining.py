@@ -234,9 +234,8 @@ def _own_starting_point(
         link_files(own[0].committed, generation / HISTORY, copy_file)
     elif history.service is None:
         link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
-    if own is None or history.until is None:  # In a recovery, receiving a few files is faster than checking them all.
-        held = last_contiguous_seqno(generation / HISTORY)
-        link_files(_files_of_earlier_joiners(volume, generation, held, say, reading), generation / HISTORY, copy_file)
+    follows = _files_of_earlier_joiners(volume, generation, last_contiguous_seqno(generation / HISTORY), say, reading)
+    link_files(follows, generation / HISTORY, copy_file)
     if own is None:
         return None
     lineage, found = own

@@ -235,7 +235,7 @@ def test_follower_keeps_only_a_proven_snapshot(archive, is_intact):
     ("damaged", "least_snapshot", "days", "needs_comparer"),
     [
         pytest.param(None, None, 0, False, id="intact"),
-        pytest.param("ledger_1-42.committed", 1, 0, False, id="damage before the snapshot is left to the scrubber"),
+        pytest.param("ledger_1-42.committed", 1, 0, True, id="damage in the file with the service identity"),
         pytest.param("ledger_43-115.committed", 1, 0, True, id="damage after the snapshot"),
         pytest.param("ledger_1-42.committed", None, 0, True, id="damage without a snapshot"),
         pytest.param(None, 1, 4, True, id="old verification"),

@@ -1530,6 +1530,31 @@ MUTATIONS = (
     ),
     Mutation(
         20,
+        "a comparison is deferred without a second copy",
+        "domain.recovery.deferral.judge_deferral",
+        lambda _context, _candidate: "Deferred",
+        UnitTest("simulation.test_deferral", "test_only_remaining_copy_is_compared_first"),
+    ),
+    Mutation(
+        20,
+        "files that CCF needs are deferred",
+        "stage.comparison.compare_needed_files",
+        lambda files, _snapshot, _reading: files,
+        UnitTest(
+            "stage.test_deferral", "test_damage_in_a_needed_file_is_not_deferred", {"damaged": "ledger_1-42.committed"}
+        ),
+    ),
+    Mutation(
+        21,
+        "a deferred comparison is forgotten",
+        "domain.nodes.ledger_sources.uncompared_volumes",
+        lambda _status: set(),
+        UnitTest(
+            "simulation.test_deferral", "test_second_disaster_before_the_comparison_deletes_nothing_and_is_repaired"
+        ),
+    ),
+    Mutation(
+        20,
         "a recovery depends on comparers",
         "domain.recovery.results.blame_uncompared_files",
         lambda found, _candidate, _failure: found,

@@ -26,6 +26,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
+from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.protection.write_check import lacks_ledger
@@ -273,7 +274,7 @@ def _outlives_its_node(context: ReadOnlyContext, sender: PodView) -> bool:
 def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView | None) -> NodeRecord | None:
     """Return the node that sends missing files to a joiner's `stage` container. This is normally the join target.
 
-    In an open service, other nodes take turns as the source after a joiner has failed to get a snapshot. The joiner's
+    Other nodes take turns as the source after a joiner has failed to get a snapshot. The joiner's
     generation number selects the source. The shared failure count would not work for that, because joiners that fail
     concurrently could get the same node every time.
 
@@ -281,10 +282,13 @@ def history_source(context: ReadOnlyContext, joiner: NodeRecord, sender: PodView
     """
     target, failures = context.status.node(joiner.join_target or ""), context.status.join_failures
     if context.status.attempt is not None:
-        return target
+        joined = (it for it in context.status.joined_nodes() if it.join_target == joiner.join_target)
+        sources = [target, *joined] if failures is not None and failures.no_snapshot else [target]
+        return sources[joiner.generation % len(sources)]
     if sender is not None and target is not None and sender.volume != target.volume:
         return source_in_turn(context, joiner, sender, joiner.generation)
-    if (failures is None or not failures.no_snapshot) and not (target is not None and lacks_ledger(target)):
+    is_unusable = target is not None and (lacks_ledger(target) or target.volume in damaged_volumes(context.status))
+    if (failures is None or not failures.no_snapshot) and not is_unusable:
         return target
     return source_in_turn(context, joiner, sender, joiner.generation) or target
 

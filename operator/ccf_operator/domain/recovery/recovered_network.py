@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening, Winner
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Deferral, Opening, Winner
 from ccf_operator.api.node_status import Command, NodeRecord, PodState
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import JoinFailures, NetworkStatus
@@ -50,6 +50,9 @@ JOINER_WAIT_LIMIT = timedelta(seconds=60)
 
 ATTACH_WAIT_LIMIT = timedelta(minutes=5)
 """The same limit while a joiner's disk attaches. A cloud may first have to detach it from another Kubernetes node."""
+
+LONG_HISTORY = 1 << 30
+"""The size, in bytes, from which a copy takes about as long as the rest of a recovery."""
 
 DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)
 """How long a dead end must last to be confirmed. A node shows the same state briefly while it opens the service."""
@@ -318,10 +321,13 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the joiners that delay the members' vote, because they have not caught up but may do so soon.
 
     A joiner that got a new volume only to spread the nodes does not delay the vote if the other nodes are a majority.
+    Nor does any joiner on a new volume, if it must receive a long history that the candidates did not have to read.
     """
     living = [r for r in _network(context) if r.ended is None and r.stop is None]
-    spreading = [r for r in living if r.placement is not None and r.placement.tentative]
-    optional = spreading if len(living) - len(spreading) >= majority(context.spec.nodes) else []
+    surveys = (it.survey for it in context.attempt.candidates if it.survey and it.deferral is Deferral.DEFERRED)
+    is_long = any((survey.uncompared_bytes or 0) >= LONG_HISTORY for survey in surveys)
+    slow = [r for r in living if (r.placement is not None and r.placement.tentative) or (is_long and not r.generation)]
+    optional = slow if len(living) - len(slow) >= majority(context.spec.nodes) else []
     return [
         r
         for r in joiners(context.status.nodes, context.attempt)

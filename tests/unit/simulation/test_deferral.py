@@ -1,0 +1,94 @@
+"""A service opens before its older history is compared, and damage in that history is repaired afterwards."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from ccf_operator.api.attempt_status import Deferral
+from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.domain.effects import CompareLedger, ScrubVolume
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.nodes.scrubbing import unneeded_generations
+from unit.simulation.deferred_history import scrubbed
+from unit.simulation.events import HARMLESS, Event, apply_events, events
+from unit.simulation.history import History
+from unit.simulation.scenarios import has_winner, heal_and_assert_healthy, kill, reconcile_until
+from unit.simulation.search import SEARCH
+
+
+def recover(history: History) -> None:
+    kill(history)
+    reconcile_until(history, lambda: has_winner(history))
+    assert {candidate.deferral for candidate in history.status.attempt.candidates} == {Deferral.DEFERRED}
+    history.settle()
+    history.accept()
+    history.submit_shares()
+    history.settle()
+    assert history.status.attempt is None
+
+
+def ledgers_intact(history: History) -> str:
+    return next(condition.reason for condition in history.status.conditions if condition.type == "LedgersIntact")
+
+
+def used_volumes(history: History) -> set[str]:
+    return {record.volume for record in history.status.live_nodes()}
+
+
+@pytest.mark.parametrize("corrupted", [1, 2])
+def test_damaged_winner_opens_and_is_replaced(corrupted: int) -> None:
+    history = scrubbed(corrupted)
+    history.refused = frozenset({CompareLedger})
+    recover(history)
+    assert history.status.history[0].winner_volume in history.cluster.corrupted
+    assert ledgers_intact(history) == "Damaged"
+    assert EventReason.ROLLOUT_STARTED in {event.reason for event in history.published}
+    heal_and_assert_healthy(history)
+    assert not used_volumes(history) & history.cluster.corrupted
+
+
+def test_no_node_is_replaced_if_every_copy_is_damaged() -> None:
+    history = scrubbed(corrupted=3)
+    recover(history)
+    assert ledgers_intact(history) == "Damaged"
+    assert used_volumes(history) == history.cluster.corrupted
+
+
+def test_second_disaster_before_the_comparison_deletes_nothing_and_is_repaired() -> None:
+    history = scrubbed(corrupted=1)
+    history.refused = frozenset({ScrubVolume})
+    recover(history)
+    recover(history)
+    assert ledgers_intact(history) == "NotVerifiedYet"
+    assert not any(unneeded_generations(history.status, record) for record in history.status.live_nodes())
+    history.heal()
+    history.pass_time(130)
+    heal_and_assert_healthy(history)
+    assert not used_volumes(history) & history.cluster.corrupted
+
+
+def test_only_remaining_copy_is_compared_first() -> None:
+    history = scrubbed(corrupted=1)
+    for name, claim in history.cluster.claims.items():
+        claim.looks_empty = name not in history.cluster.corrupted
+    kill(history)
+    history.settle()
+    assert {it.volume for it in history.status.attempt.candidates if it.compares_first} == history.cluster.corrupted
+
+
+@SEARCH
+@given(sequence=events(*HARMLESS, most=30), is_open=st.booleans())
+def test_deferred_history_is_compared_despite_faults(sequence: list[Event], is_open: bool) -> None:
+    history = scrubbed()
+    history.refused = frozenset({ScrubVolume})
+    if is_open:
+        recover(history)
+    else:
+        kill(history)
+    apply_events(history, sequence)
+    history.run_to_completion()
+    history.run_to_completion(decides=history.needs_approval())
+    heal_and_assert_healthy(history)
+    assert not uncompared_volumes(history.status)

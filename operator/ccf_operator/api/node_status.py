@@ -232,6 +232,19 @@ class Staging(StatusModel):
     report: str | None = Field(default=None, description="Report of the staging pod. Set after it has succeeded.")
 
 
+class Fallback(OpenEnum):
+    """Why a node replays, compares or copies a whole ledger."""
+
+    EXCLUSIVE_VOLUME = "ExclusiveVolume"
+    SNAPSHOT_FAILED = "SnapshotFailed"
+    SCRUB_FAILED = "ScrubFailed"
+    LEDGER_DAMAGED = "LedgerDamaged"
+    NO_SNAPSHOT = "NoSnapshot"
+    COMPARISON_FAILED = "ComparisonFailed"
+    NEW_VOLUME = "NewVolume"
+    OTHER = "Other"
+
+
 class LedgerHistory(StatusModel):
     """The settings that let a node start from a snapshot instead of replaying or copying the ledger before it."""
 
@@ -529,6 +542,7 @@ class NodeRecord(StatusModel):
     stop: StopReason | None = Field(
         default=None, description="Why the operator is stopping the node. Absent while the node should keep running."
     )
+    fallback: Fallback | None = Field(default=None, description="Why the node reads or copies a whole ledger.")
     history: Internal[LedgerHistory | None] = Field(
         default=None,
         description="Settings that let the node start from a snapshot. If absent, a joining node copies the entire "

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from pydantic import Field
+import re
+from typing import Any
+
+from pydantic import Field, model_validator
 
 from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
+
+_INTERRUPTION = re.compile(r'"\w+":|exited with code (0|137|143|255)\.|container could not be located')
+"""What release 0.3.0 stored as the problem of a killed scrubber: its JSON log, its exit code or the kubelet's note."""
 
 
 class ClaimedGeneration(StatusModel):
@@ -64,6 +70,9 @@ class LedgerCheck(StatusModel):
         default=None,
         description="Category of `problem`. DiskError means that the disk or its file system reported an error.",
     )
+    interruptions: int | None = Field(
+        default=None, description="Number of consecutive scrubs that were interrupted. They change no earlier result."
+    )
     snapshots: int = Field(default=0, description="Number of snapshots that the scrub found.")
     newest_snapshot: int | None = Field(
         default=None, description="Sequence number of the newest snapshot that was verified against the ledger."
@@ -96,6 +105,12 @@ class LedgerCheck(StatusModel):
     capacity: Internal[str | None] = Field(
         default=None, description="Capacity of the PVC at the time of the scrub, as a Kubernetes quantity."
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_earlier_interruption(cls, data: Any) -> Any:
+        is_interruption = isinstance(data, dict) and _INTERRUPTION.search(str(data.get("problem")))
+        return {**data, "problem": None, "failure": None, "interruptions": 1} if is_interruption else data
 
 
 class StagedDiskSpace(StatusModel):

@@ -170,6 +170,7 @@ def scrubber_pod(
         role=labels.Role.SCRUBBER,
         container=operator_container(image, arguments),
         volumes=[ledger_volume(record.volume, [layout.VERIFIED, *snapshots, *map(layout.generation, remove)])],
+        extra_labels={labels.WHOLE_SCRUB: "true"} if whole else None,
         alongside=record,
     )
 

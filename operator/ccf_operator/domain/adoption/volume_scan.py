@@ -147,7 +147,7 @@ def scan_failure(
     since = since or now
     # These waits count from `since`, so that they span all the pods that replace each other.
     outcome = classify(Kind.SCANNER, pod, now, recovery) if pod is not None else Outcome(State.PENDING)
-    if pod is not None and (ended := outcome.exit) is not None:
+    if pod is not None and (ended := outcome.exit) is not None and not outcome.is_interrupted:
         if _final_annotation(annotation_on(claim), pod) is None:
             return _describe_empty_scan(pod, ended.message)
         late = now - (ended.finished_at or since) > recovery.start_deadline

@@ -14,7 +14,7 @@ from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.effects import DeletePod, Effect
 from ccf_operator.domain.helper_pods.outcome import classify
-from ccf_operator.domain.helper_pods.policy import POLICIES, Hold, Kind, kind_of, resolve
+from ccf_operator.domain.helper_pods.policy import POLICIES, RETRY_AFTER_INTERRUPTION, Hold, Kind, kind_of, resolve
 from ccf_operator.domain.observation import Observation, PodView
 
 _Create_co = TypeVar("_Create_co", covariant=True)
@@ -75,5 +75,7 @@ def _must_delete(pod: PodView, wanted: WantedPod[object] | None, now: datetime, 
     outcome, pause = classify(kind, pod, now, recovery), resolve(retry_after, recovery)
     if not outcome.is_over:
         return False
+    if outcome.is_interrupted:
+        pause = min(pause, RETRY_AFTER_INTERRUPTION)
     finished_at = outcome.exit.finished_at if outcome.exit is not None else None
     return outcome.missed_deadline or not pause or now - (finished_at or pod.created_at) > pause

@@ -11,9 +11,11 @@ from enum import Enum, auto
 
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.helper_pods.policy import MIN_BYTES_PER_HOUR, POLICIES, Kind, Policy, resolve
+from ccf_operator.domain.nodes.termination import OUT_OF_MEMORY
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, Terminated
 
-_KILLED_EXIT_CODES = frozenset({137, 143})
+_KILLED_EXIT_CODES = frozenset({137, 143, 255})
+"""SIGKILL, SIGTERM, and the code that a container runtime reports after its Kubernetes node has restarted."""
 
 
 class State(Enum):
@@ -31,7 +33,7 @@ class Cause(Enum):
     EXITED = auto()
     """The container exited with an error."""
     KILLED = auto()
-    """SIGKILL or SIGTERM stopped the container."""
+    """A signal or a power cut stopped the container."""
     REJECTED = auto()
     """The pod finished without an exit code, for example because the kubelet rejected or evicted it."""
     DELETED = auto()
@@ -58,6 +60,12 @@ class Outcome:
         return self.state in (State.SUCCEEDED, State.FAILED)
 
     @property
+    def is_interrupted(self) -> bool:
+        """Whether the pod was stopped externally, which shows nothing about its volume."""
+        is_out_of_memory = self.exit is not None and self.exit.reason == OUT_OF_MEMORY
+        return self.cause in (Cause.KILLED, Cause.REJECTED, Cause.DELETED) and not is_out_of_memory
+
+    @property
     def missed_deadline(self) -> bool:
         """Whether the pod failed because it took too long."""
         return self.cause in (Cause.UNSCHEDULABLE, Cause.NOT_STARTED, Cause.TIMED_OUT)
@@ -75,7 +83,8 @@ def classify(
     if (ended := container.terminated) is not None:
         if ended.exit_code == 0:
             return Outcome(State.SUCCEEDED, None, ended, deadline)
-        cause = Cause.KILLED if ended.exit_code in _KILLED_EXIT_CODES else Cause.EXITED
+        is_own_code = policy.container == "ccf" and ended.exit_code == 255 and ended.reason != "Unknown"
+        cause = Cause.KILLED if ended.exit_code in _KILLED_EXIT_CODES and not is_own_code else Cause.EXITED
     elif policy.container is None and pod.phase == "Succeeded":
         return Outcome(State.SUCCEEDED, deadline=deadline)
     elif pod.phase in FINAL_PHASES:
@@ -90,8 +99,11 @@ def classify(
 
 
 def describe_exit(ended: Terminated, max_length: int) -> str:
-    """Return the end of a container's termination message, or its exit code if there is no message."""
-    return ended.message[-max_length:] or f"The container exited with code {ended.exit_code}."
+    """Return the end of a container's termination message or its exit code. A killed one leaves only its log."""
+    if ended.reason == OUT_OF_MEMORY:
+        return "The container exceeded its memory limit. Raise it in spec.pods.helperResources."
+    message = "" if ended.exit_code in _KILLED_EXIT_CODES else ended.message[-max_length:]
+    return message or f"The container exited with code {ended.exit_code}."
 
 
 def _time_limit(

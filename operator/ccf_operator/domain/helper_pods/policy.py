@@ -83,6 +83,7 @@ CONTINUOUS = (Kind.ARCHIVER, Kind.FOLLOWER)
 """The kinds that keep running while their network is idle."""
 
 ARCHIVE_RETRY = timedelta(seconds=10)
+RETRY_AFTER_INTERRUPTION = timedelta(minutes=1)
 
 POLICIES: Mapping[Kind, Policy] = {
     Kind.SCANNER: Policy(waits_for_scheduler=True, retry_after=FromSpec.START_DEADLINE, holds_pvc=Hold.ALWAYS),

@@ -24,7 +24,7 @@ from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ScrubSpareVolume, ScrubVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod, own_pods
-from ccf_operator.domain.helper_pods.outcome import Outcome, classify, describe_exit
+from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
@@ -37,7 +37,7 @@ from ccf_operator.domain.nodes.volume_use import (
 )
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.model import names
+from ccf_operator.model import labels, names
 from ccf_operator.model.quantities import to_bytes
 from ccf_operator.model.txid import TxID
 
@@ -84,16 +84,27 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
-        check = _updated_check(context, volume, generation, pod, report, at)
+        if report is None and _was_interrupted(context, pod, outcome):
+            known = _check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
+            check = known.model_copy(update={"at": at, "interruptions": (known.interruptions or 0) + 1})
+        else:
+            check = _updated_check(context, volume, generation, pod, report, at)
         if kind_of(pod) is Kind.SPARE_SCRUBBER:
             check = check.model_copy(update={"without_node": True})
-        if finished_at is not None:
+        if finished_at is not None and not outcome.is_interrupted:
             check = check.model_copy(update={"clock_skew_seconds": skew})
         yield volume, check
     for record, at, damage in _damage_found_by_copiers(context):
         if (volume := context.status.volume(record.volume)) is not None:
             check = present_check(context.status, record) or LedgerCheck(at=at, generation=record.generation)
             yield volume, check.model_copy(update={"damage": check.damage or damage})
+
+
+def _was_interrupted(context: ReadOnlyContext, pod: PodView, outcome: Outcome) -> bool:
+    """Return whether a scrubber has no report because it was killed, or its report or its Kubernetes node was lost."""
+    if outcome.missed_deadline:
+        return any(record.ended or record.silence for record, scrubber in _scrubbers(context) if scrubber is pod)
+    return outcome.is_interrupted or outcome.state is State.SUCCEEDED
 
 
 def removed_generations(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, list[int], Event]]:
@@ -137,8 +148,9 @@ def _damage_found_by_copiers(context: ReadOnlyContext) -> Iterator[tuple[NodeRec
 
 
 def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Iterator[Effect]:
-    """Yield the effects that create and delete scrubber pods. Normally only one volume is scrubbed at a time.
+    """Yield the effects that create and delete scrubber pods.
 
+    One volume is scrubbed at a time, but a full scrub can take hours, so incremental ones continue alongside it.
     A scrubber is deleted when it finishes, or when the network needs the disks, for example for a recovery.
     """
     observation = context.observation
@@ -147,24 +159,25 @@ def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Ite
     eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
     eligible.update(map(_spare_name, spare), to_measure)
     pods = (pod for pod in own_pods(observation, *_KINDS) if pod.name in eligible and not pod.deleting)
-    working = [pod.name for pod in pods if not _outcome(context, pod).is_over]
+    working = {pod.name: pod for pod in pods if not _outcome(context, pod).is_over}
+    are_whole = all(labels.WHOLE_SCRUB in pod.labels or kind_of(pod) is Kind.SPARE_SCRUBBER for pod in working.values())
     may_read = is_at_rest(context.status) or _stays_degraded(context)
     wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
-    elif not working and may_read and (following := _next_scrubber(context, spare)) is not None:
+    elif are_whole and may_read and (following := _next_scrubber(context, spare, may_be_whole=not working)):
         wanted.append(following)
     return helper_pod_changes(observation, wanted, *_KINDS)
 
 
-def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord]) -> WantedPod[Effect] | None:
+def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord], may_be_whole: bool) -> WantedPod[Effect] | None:
     """Return the scrubber for the volume with the oldest check, among the volumes that are due."""
     due: list[tuple[tuple[float, str], WantedPod[Effect]]] = [
-        (_last_check(context.status, scrub.node), WantedPod(names.scrubber(scrub.node), scrub))
-        for scrub in _due(context)
+        (_last_check(context.status, scrub), WantedPod(names.scrubber(scrub.node), scrub))
+        for scrub in _due(context, may_be_whole)
     ]
     for volume in spare:
-        if _is_spare_due(context, volume):
+        if may_be_whole and _is_spare_due(context, volume):
             last = volume.check.at.timestamp() if volume.check is not None else 0.0
             due.append(((last, volume.name), _spare_scrubber(volume)))
     return min(due, key=lambda it: it[0])[1] if due else None
@@ -234,14 +247,14 @@ def _has_settled(status: NetworkStatus) -> bool:
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Return whether a volume without a node should be scrubbed now.
 
-    Its ledger does not grow, so only the time since the last scrub counts. A scrub that failed with a disk error is
-    retried sooner.
+    Its ledger does not grow, so only the time since the last scrub counts. A scrub that was interrupted or found a
+    disk error is retried sooner.
     """
     storage, check = context.spec.storage, _check_of(volume, volume.lineage[-1])
     if not is_scrubbed(storage) or any(pod.volume == volume.name for pod in context.observation.pods.values()):
         return False
     if check is not None and check.without_node:
-        retries = check.failure is ScrubFailure.DISK_ERROR and check.damage is None
+        retries = (check.interruptions or check.failure is ScrubFailure.DISK_ERROR) and check.damage is None
         pause = min(storage.scrub_interval, INTERVAL_AFTER_PROBLEM) if retries else storage.scrub_interval
         return context.now - check.at >= pause
     if check is not None and check.damage is not None:
@@ -269,7 +282,7 @@ def damaged_volumes(status: NetworkStatus) -> dict[str, str]:
     return {volume: it.damage for volume, it in checks.items() if it is not None and it.damage is not None}
 
 
-def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
+def _due(context: ReadOnlyContext, may_be_whole: bool) -> Iterator[ScrubVolume]:
     """Yield a scrub for each serving node whose volume should be scrubbed now.
 
     In a healthy network, a scrub is due if the scrub interval has elapsed, the ledger has grown, the disk space must be
@@ -294,11 +307,11 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
         # Small transactions cause snapshots long before they cause a backlog, and a scrub fetches and prunes those.
-        grown = has_backlog or committed - before >= max(context.spec.snapshots.tx_count, before // 10)
+        grown = has_backlog or committed - before >= context.spec.snapshots.tx_count
         grown = grown or (check is not None and _needs_measuring(context, record, check, committed - before))
         grown = grown and not _yields_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
-        due = context.now - (last_whole or since) >= storage.scrub_interval
+        due = may_be_whole and context.now - (last_whole or since) >= storage.scrub_interval
         if not is_at_rest(context.status):
             if due:
                 yield ScrubVolume(node=record.name, whole=True)
@@ -313,23 +326,24 @@ def _due(context: ReadOnlyContext) -> Iterator[ScrubVolume]:
             # Damage that a copier found can also be in files that were verified earlier.
             whole = whole or (check is not None and check.damage is not None)
             # Nothing is removed right after a recovery, because an administrator may still need the old generations.
-            yield _with_removals(context, record) if due else ScrubVolume(node=record.name, whole=whole)
+            yield _with_removals(context, record) if due else ScrubVolume(record.name, whole and may_be_whole)
 
 
 def backlog_seqno(spec: CCFNetworkSpec, check: LedgerCheck | None) -> int | None:
     """Return the seqno at which a volume has so much unverified data that it is scrubbed without a pause, or None.
 
-    A recovery would have to verify that data first. The limit grows with the ledger, so that even a fast writer causes
-    few scrubs. Before the first `check`, the size of the transactions is unknown.
+    A recovery would have to verify that data first. A full scrub leaves out what was written while it ran. Before the
+    first `check`, the size of the transactions is unknown.
     """
     if not is_scrubbed(spec.storage):
         return None
     if check is None:
         return spec.snapshots.tx_count
-    if check.problem is not None or check.damage is not None or check.committed is None:
+    if check.problem is not None or check.damage is not None or check.committed is None or check.interruptions:
         return None
     step = growth_step(check)
-    return check.committed.seqno + step if step is not None else None
+    covered = check.up_to if check.up_to is not None and check.whole_at == check.at else check.committed
+    return covered.seqno + step if step is not None else None
 
 
 def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
@@ -396,11 +410,12 @@ def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: 
     return least_snapshot_of_joiners(spec, status) > (known or 0)
 
 
-def _last_check(status: NetworkStatus, node: str) -> tuple[float, str]:
-    """Return a sort key: the Unix time of the last scrub of a node's volume, then the node's name to break ties."""
-    record = status.node(node)
+def _last_check(status: NetworkStatus, scrub: ScrubVolume) -> tuple[float, str]:
+    """Return a sort key: the Unix time of the last such scrub of the volume, then the node's name to break ties."""
+    record = status.node(scrub.node)
     check = present_check(status, record) if record is not None else None
-    return check.at.timestamp() if check is not None else 0.0, node
+    last = check and (check.whole_at if scrub.whole and not (check.problem or check.interruptions) else check.at)
+    return last.timestamp() if last is not None else 0.0, scrub.node
 
 
 def superseded_generations(status: NetworkStatus, storage_spec: Storage, record: NodeRecord) -> tuple[int, ...]:

@@ -60,7 +60,7 @@ def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | No
 def is_measured_without_node(volume: VolumeRecord) -> bool:
     """Return whether a scrubber has measured a volume since its last node terminated."""
     check = volume.check
-    if check is None or check.failure is not None:
+    if check is None or check.failure is not None or check.interruptions:
         return False
     return bool(check.without_node) and check.generation in volume.lineage[-1:]
 
@@ -168,11 +168,10 @@ def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None, divis
 def growth_step(check: LedgerCheck | None, divisor: int = 1) -> int | None:
     """Return how many transactions of average size add enough bytes to justify a snapshot and a scrub, if known.
 
-    That is the largest of three sizes: a twentieth of the ledger, `LEAST_GROWTH`, and four times the size of a
-    snapshot. The last one matters when a snapshot is as large as the ledger, because frequent snapshots then save no
-    time and fill the volumes. `divisor` reduces only the first two.
+    That is `LEAST_GROWTH` divided by `divisor`, at any ledger size, or four times the size of a snapshot if that is
+    more. Frequent snapshots of a large state would save no time and fill the volumes.
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
         return None
-    growth = max(LEAST_GROWTH // divisor, check.ledger_bytes // (20 * divisor), 4 * (check.snapshot_bytes or 0))
+    growth = max(LEAST_GROWTH // divisor, 4 * (check.snapshot_bytes or 0))
     return max(1, growth * check.up_to.seqno // check.ledger_bytes)

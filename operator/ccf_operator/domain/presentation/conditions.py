@@ -485,6 +485,8 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         if check is not None and check.problem is not None:
             unreadable = f"The ledger on volume {volume} could not be verified: {check.problem}"
             return ConditionState(None, "NotReadable", unreadable)
+        if check is not None and (check.interruptions or 0) > 1:
+            return ConditionState(None, "NotVerifiedYet", f"The last scrubs of volume {volume} were interrupted.")
     if uncompared := sorted(uncompared_volumes(context.status) & checks.keys()):
         skipped = f"The recovery skipped older ledger files on {listed('volume', uncompared)}. A scrub verifies them."
         return ConditionState(None, "NotVerifiedYet", skipped)

@@ -32,6 +32,7 @@ from ccf_operator.domain.presentation import (
     restore_summary,
     service_summary,
 )
+from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -59,6 +60,7 @@ def describe_phase(state: PhaseState) -> Message:
         return message
     if state.reason is not Reason.STATUS_OUTDATED:
         message = image_summary.add_fallback(context.status, image_summary.add_image_refusal(context, message))
+        message = message.with_details(*describe_fallbacks(context.status))
     return add_deletion_advice(message, state.facts.deletion)
 
 

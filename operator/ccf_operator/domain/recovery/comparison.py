@@ -49,6 +49,7 @@ class Comparison:
     progress: StageProgress | None
     finished_at: datetime | None
     failure: str | None = None
+    is_interrupted: bool = False
 
 
 def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: NodeRecord) -> Comparison:
@@ -68,7 +69,7 @@ def observe_comparison(context: ReadOnlyContext, candidate: Candidate, record: N
     if outcome.state is State.SUCCEEDED:
         return Comparison(None, context.now)
     if outcome.state is State.FAILED:
-        return replace(known, failure=_describe_failure(outcome))
+        return replace(known, failure=_describe_failure(outcome), is_interrupted=outcome.is_interrupted)
     reported = context.observation.read.get(pod.name)
     progress = update_reader_progress(known.progress, pod, reported, recovery, context.now)
     stalled = has_stalled(progress, pod, reported, recovery, context.now)

@@ -14,6 +14,7 @@ from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
 from ccf_operator.api.node_status import LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import ScrubFailure
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
@@ -172,13 +173,15 @@ def history_for_candidate(
 ) -> LedgerHistory:
     """Return which snapshots a candidate's next node may use, and how long it may compare ledger files.
 
-    The node uses no snapshot if this candidate or the winner of an earlier attempt has failed with one.
+    The node uses no snapshot if this candidate or the winner of an earlier attempt has failed with one. Another
+    volume's failed scrub counts only if its node was in the service and the cause was not that disk.
     """
     compare_ms = _time_to_compare(status, spec, candidate)
     if candidate.failed_snapshot is not None:
         return LedgerHistory(compare_ms=compare_ms)
-    volumes = {one.volume for one in attempt.candidates}
-    checks = (it.check for it in status.volumes if it.name in volumes)
+    broken = {it.name for it in status.volumes if it.check is not None and it.check.failure is ScrubFailure.DISK_ERROR}
+    peers = {it.volume for it in attempt.candidates}.intersection(attempt.node_volumes.values()) - broken
+    checks = (it.check for it in status.volumes if it.name in peers or it.name == candidate.volume)
     return LedgerHistory(least_snapshot=least_snapshot_of_candidates(status, spec, checks), compare_ms=compare_ms)
 
 

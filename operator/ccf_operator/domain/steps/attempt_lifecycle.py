@@ -254,8 +254,7 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
-        failed_snapshot=_failed_snapshot_of_winner(draft)
-        or snapshot_that_joiners_lack(draft.status.join_failures, draft.attempt),
+        failed_snapshot=_failed_snapshot_of_winner(draft),
         candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,
@@ -267,14 +266,16 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
 
 
 def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
-    """Return the seqno of the snapshot that the winner started from, if CCF then failed on that node.
+    """Return the seqno of the snapshot that the winner started from, if CCF then failed or joiners got none.
 
     The snapshot may have caused the failure, so the next attempt avoids it. Return None if the node was killed from
-    outside, or has not failed.
+    outside, which also explains why its joiners got no snapshot.
     """
     attempt = context.attempt
     record = context.status.node(attempt.winner.node) if attempt.winner is not None else None
-    if record is None or record.ended is None or describe_ccf_failure(record.ended) is None:
+    if record is None or record.ended is None:
+        return snapshot_that_joiners_lack(context.status.join_failures, attempt)
+    if describe_ccf_failure(record.ended) is None:
         return None
     return next((one.snapshot for one in attempt.candidates if one.node == record.name), None)
 

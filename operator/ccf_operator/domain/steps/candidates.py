@@ -23,7 +23,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery import candidates, replay, results
 from ccf_operator.domain.recovery.comparison import observe_comparison
 from ccf_operator.domain.recovery.deferral import judge_deferral
-from ccf_operator.domain.recovery.fencing import why_claim_differs
+from ccf_operator.domain.recovery.fencing import is_machine_down, why_claim_differs
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.sentences import join_sentences
 
@@ -139,6 +139,10 @@ def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     candidate.progress_at = replay.last_sign_of_life(candidate, answers, deadlines.progress, now)
     overdue = replay.judge_replay(candidate, answers, deadlines.progress, now)
     judged = overdue or results.judge_candidate(candidate, draft.attempt, record.ended, pod, answers, deadlines, now)
+    if record.ended is None and answers is None and is_machine_down(draft.observation.machines, record):
+        return judged  # A lost Kubernetes node shows nothing about the snapshot or the files.
+    if comparison.is_interrupted and not candidate.tries:  # A recovery must not depend on a pod that is always evicted.
+        return Judgement(CandidateResult.UNREACHABLE, "The ledger comparer pod was interrupted.", again=True)
     found = results.blame_snapshot(candidate, judged)
     if found is not judged:
         candidate.failed_snapshot = candidate.snapshot

@@ -16,6 +16,7 @@ from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.phase.rules import decide_phase, keeps_last_phase
 from ccf_operator.domain.presentation.conditions import updated_conditions
+from ccf_operator.domain.presentation.fallbacks import fallback_of
 from ccf_operator.domain.presentation.image_summary import summarize_ccf
 from ccf_operator.domain.presentation.obstacles import attempt_with_obstacles
 from ccf_operator.domain.presentation.phase_summary import DELETING, describe_phase, with_obstacles
@@ -35,6 +36,8 @@ def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, de
     They keep their last values during a short absence of the primary, so that an election does not change them.
     """
     draft.status.opening_hold = opening_hold(draft)
+    for record in draft.status.live_nodes():
+        record.fallback = fallback_of(draft, record)
     if keeps_last_phase(draft.status):
         _withdraw_node_change(draft)
         return

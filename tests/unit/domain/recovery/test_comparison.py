@@ -28,6 +28,7 @@ from unit.domain.given import (
     claim,
     context,
     ended_container,
+    machine,
     pod,
     record,
     recovered,
@@ -93,6 +94,7 @@ def test_candidate_is_recovered_once_its_comparer_succeeds() -> None:
     assert (found.result, found.compared_at) == (CandidateResult.RECOVERED, at(3))
 
 
+RETRIED = candidate("a", survey=UNCOMPARED, tries=1)
 STALLED = candidate("a", survey=UNCOMPARED, compared=StageProgress(done=5, total=1000, at=START))
 
 
@@ -100,9 +102,9 @@ STALLED = candidate("a", survey=UNCOMPARED, compared=StageProgress(done=5, total
     ("beside", "known", "data"),
     [
         ([comparer(ended_container(1, message="ledger_1-9 is not what it was"))], {}, "ledger_1-9 is not what it was"),
-        ([comparer(ended_container(137))], {}, "137"),
-        ([comparer(ContainerView(), phase="Failed")], {}, ""),
-        ([comparer(RUNNING, deleting=True)], {}, ""),
+        ([comparer(ended_container(137))], {"of": RETRIED}, "137"),
+        ([comparer(ContainerView(), phase="Failed")], {"of": RETRIED}, ""),
+        ([comparer(RUNNING, deleting=True)], {"of": RETRIED}, ""),
         ([comparer(ContainerView(), unschedulable="full")], {"after": 11}, ""),
         ([comparer(ContainerView())], {"after": 601}, ""),
         ([comparer(RUNNING)], {"of": STALLED, "after": 601, "read": {COMPARER: ReadProgress(5, 1000)}}, ""),
@@ -171,3 +173,16 @@ def test_comparison_time_in_stage_follows_the_spec_and_the_access_mode(
 ) -> None:
     ctx = replayed(spec=spec(**wanted))
     assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, candidate("a")).compare_ms == compare_ms
+
+
+def test_comparer_that_a_power_cut_killed_causes_no_full_comparison() -> None:
+    found = gathered(replayed(comparer(ended_container(255, "Unknown"))))
+    assert (found.node, found.compares_first) == (None, None)
+
+
+@pytest.mark.parametrize(("host_is_ready", "blamed"), [(True, 12), (False, None)])
+def test_timeout_on_a_lost_host_is_not_blamed_on_the_snapshot(host_is_ready: bool, blamed: int | None) -> None:
+    started = candidate("a", snapshot=12, started_at=START)
+    machines = {"m1": machine(ready=host_is_ready)}
+    ctx = replayed(of=started, created=None, stage=ContainerView(), after=601, machines=machines)
+    assert gathered(ctx).failed_snapshot == blamed

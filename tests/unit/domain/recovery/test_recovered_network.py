@@ -408,6 +408,15 @@ def test_next_attempt_uses_no_snapshots_after_joiners_failed_to_get_one(
     assert {one.least_snapshot is None for one in planned} == {replays}
 
 
+def test_winner_that_lost_power_explains_why_its_joiners_got_no_snapshot() -> None:
+    of = running_attempt()
+    of.candidates[0].snapshot = 167
+    lost = winner(ended=terminated().model_copy(update={"exit_code": 255}))
+    ctx = context(status(lost, attempt=of, join_failures=JoinFailures(count=1, last_at=at(5), no_snapshot=True)))
+    abandon_attempt(ctx, "The power failed.")
+    assert ctx.status.history[0].failed_snapshot is None
+
+
 def test_decryption_failure_is_reported_and_an_equal_ledger_is_chosen_next(wording) -> None:
     # CCF facts §4.6: damage in the private part may show only once the shares are there.
     aborted = terminated().model_copy(

@@ -105,9 +105,12 @@ def _start_or_join(
     volume: Path, plan: StagePlan, directory: Path, say: Say, reading: Reading, receive: Receive
 ) -> Report:
     snapshot = None
+    first = record_files(volume, plan) if plan.attempt is None else None  # A losing candidate may still be stopping.
     if plan.history is not None:
         snapshot = receive_snapshot(directory, plan, say, reading, receive)
         snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
+    if first is not None:
+        require_no_active_writers(volume, plan, first)
     return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
 
 

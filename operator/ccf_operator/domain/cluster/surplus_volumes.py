@@ -13,8 +13,9 @@ from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import most_complete_first
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.records import relevant_node_ids
-from ccf_operator.domain.nodes.scrubbing import is_scrubbed, present_check
+from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.placement.topology import other_hosts
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.model.command_lines import kubectl_command
@@ -83,21 +84,17 @@ def _is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 
 
 def _are_nodes_sufficient(context: ReadOnlyContext) -> bool:
-    """Return whether the service is healthy, and nothing suggests that its nodes need another copy of the ledger.
-
-    A recovery may skip old files, so the nodes of a recovered service need a full scrub first. So does a single node.
-    """
+    """Return whether the service is healthy, and nothing suggests that its nodes need another copy of the ledger."""
     status = context.status
     nodes = list(status.live_nodes())
     if any((status.attempt, status.start, status.prior_networks, status.outdated, status.deletion)):
         return False
     if status.quorum.verdict is not Verdict.HEALTHY or relevant_node_ids(status) != {node.node_id for node in nodes}:
         return False
-    needs_scrub = is_scrubbed(context.spec.storage) and (status.service.recovery_count > 0 or len(nodes) == 1)
     for node in nodes:
         check = present_check(status, node)
         if not node.serves_complete_ledger or node.stop is not None or lacks_ledger(node):
             return False
-        if (check and (check.damage or check.problem)) or (needs_scrub and not (check and check.whole_at)):
+        if (check and (check.damage or check.problem)) or (len(nodes) == 1 and not (check and check.whole_at)):
             return False
-    return len(nodes) >= context.spec.nodes
+    return len(nodes) >= context.spec.nodes and not uncompared_volumes(status)

@@ -27,6 +27,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.volume_use import (
     capacity_of,
@@ -162,6 +163,7 @@ def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Ite
     working = {pod.name: pod for pod in pods if not _outcome(context, pod).is_over}
     are_whole = all(labels.WHOLE_SCRUB in pod.labels or kind_of(pod) is Kind.SPARE_SCRUBBER for pod in working.values())
     may_read = is_at_rest(context.status) or _stays_degraded(context)
+    may_read = may_read or (not _is_recovery_near(context.status) and bool(uncompared_volumes(context.status)))
     wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
@@ -312,7 +314,9 @@ def _due(context: ReadOnlyContext, may_be_whole: bool) -> Iterator[ScrubVolume]:
         grown = grown and not _yields_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
         due = may_be_whole and context.now - (last_whole or since) >= storage.scrub_interval
-        if not is_at_rest(context.status):
+        if record.volume in uncompared_volumes(context.status):
+            yield ScrubVolume(node=record.name, whole=True)
+        elif not is_at_rest(context.status):
             if due:
                 yield ScrubVolume(node=record.name, whole=True)
         elif (
@@ -426,7 +430,7 @@ def superseded_generations(status: NetworkStatus, storage_spec: Storage, record:
 def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int, ...]:
     """Return the generations older than a node's own that neither its ledger nor any recovery decision needs."""
     volume = status.volume(record.volume)
-    if volume is None or record.generation not in volume.lineage:
+    if volume is None or record.generation not in volume.lineage or uncompared_volumes(status):
         return ()
     needed = {*volume.lineage, *volume.possibly_opened, *(one.generation for one in volume.claimed)}
     for prior in status.prior_networks:

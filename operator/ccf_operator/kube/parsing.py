@@ -173,6 +173,18 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         is_staging=is_staging,
         follows_staging_pod=report is not None,
         is_gated=is_gated,
+        has_lost_sandbox=spec.get("restartPolicy") == "Never" and _has_lost_sandbox(status),
+    )
+
+
+def _has_lost_sandbox(status: Mapping[str, Any]) -> bool:
+    """With `restartPolicy: Never`, the kubelet does not replace a sandbox in which it has created a container."""
+    containers = status.get("containerStatuses") or ()
+    return (
+        _condition(status, "PodReadyToStartContainers").get("status") == "False"
+        and status.get("phase") == "Pending"
+        and any("waiting" in (it.get("state") or {}) for it in containers)
+        and any(it.get("containerID") for it in (*(status.get("initContainerStatuses") or ()), *containers))
     )
 
 

@@ -163,3 +163,29 @@ def test_kubernetes_node_view_reports_cordoning_and_deletion() -> None:
 def test_kubernetes_node_with_a_drain_taint_counts_as_cordoned(taint: str) -> None:
     raw = {"metadata": {"name": "m1", "uid": "u"}, "spec": {"taints": [{"key": taint, "effect": "NoSchedule"}]}}
     assert machine_view(raw).cordoned
+
+
+WAITING = {"state": {"waiting": {"reason": "PodInitializing"}}}
+CREATED = {"containerID": "containerd://1", "state": {"waiting": {}}}
+SUCCEEDED = {"containerID": "containerd://1", "state": {"terminated": {"exitCode": 0}}}
+
+
+@pytest.mark.parametrize(
+    ("policy", "has_sandbox", "first", "main", "is_lost"),
+    [
+        pytest.param("Never", "False", CREATED, WAITING, True, id="before the init container starts"),
+        pytest.param("Never", "False", SUCCEEDED, WAITING, True, id="between two containers"),
+        pytest.param("Never", "False", {}, CREATED, True, id="before the only container starts"),
+        pytest.param("Never", "False", WAITING, WAITING, False, id="the first sandbox is still to come"),
+        pytest.param("Never", "False", {}, SUCCEEDED, False, id="the phase of a finished pod lags"),
+        pytest.param("Never", "True", CREATED, WAITING, False, id="an ordinary start"),
+        pytest.param("Always", "False", CREATED, WAITING, False, id="the kubelet creates another sandbox"),
+    ],
+)
+def test_pending_pod_has_lost_its_sandbox_only_if_the_kubelet_will_not_replace_it(
+    policy: str, has_sandbox: str, first: dict[str, Any], main: dict[str, Any], is_lost: bool
+) -> None:
+    conditions = [{"type": "PodReadyToStartContainers", "status": has_sandbox}]
+    found = raw(phase="Pending", conditions=conditions, initContainerStatuses=[first], containerStatuses=[main])
+    found["spec"]["restartPolicy"] = policy
+    assert pod_view(found).has_lost_sandbox is is_lost

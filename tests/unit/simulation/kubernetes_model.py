@@ -128,6 +128,8 @@ class Pod:
     runtime_class: str | None = None
     stuck: PodState | None = None
     """The state in which it is stuck."""
+    has_lost_sandbox: bool = False
+    """Whether its kubelet reports, after a reboot, that it will stay stuck."""
     out_of_memory: bool = False
     """Whether its container was killed for exceeding the memory limit."""
     failed_to_write: bool = False
@@ -791,6 +793,7 @@ class Kubernetes:
         machine.on, machine.boot = True, machine.boot + 1
         self.readmit_host(name)
         for pod in self.pods.values():
+            pod.has_lost_sandbox |= pod.machine == name and pod.stuck is PodState.STAGED
             reported = pod.seen.terminated is not None or pod.rejected is not None
             if pod.machine == name and pod.process is not None and not reported:
                 pod.seen = ContainerView(terminated=Terminated(255, says))
@@ -855,6 +858,7 @@ class Kubernetes:
             phase="Failed" if pod.terminal or pod.rejected else ("Running" if is_running else "Pending"),
             sidecars=dict(pod.sidecars),
             has_deadline=pod.terminal,
+            has_lost_sandbox=pod.has_lost_sandbox and not pod.never_started and not pod.rejected,
             ready=pod.seen.running,
             ip="10.0.0.1" if pod.machine and pod.stuck is not PodState.ATTACHING and not pod.rejected else None,
             machine=pod.machine,

@@ -87,7 +87,7 @@ def classify(
         cause = Cause.KILLED if ended.exit_code in _KILLED_EXIT_CODES and not is_own_code else Cause.EXITED
     elif policy.container is None and pod.phase == "Succeeded":
         return Outcome(State.SUCCEEDED, deadline=deadline)
-    elif pod.phase in FINAL_PHASES:
+    elif pod.phase in FINAL_PHASES or pod.has_lost_sandbox:
         cause = Cause.REJECTED
     elif pod.deleting and policy.fails_when_deleted:
         cause = Cause.DELETED

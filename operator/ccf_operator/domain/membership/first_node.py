@@ -10,7 +10,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS, is_machine_available
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
-from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started
+from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started, was_start_interrupted
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 
@@ -97,7 +97,8 @@ def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
         return is_tried_again(first) and context.now - first.ended.at >= wait
     if may_have_started(first, context.pod(first)):
         return False
-    return _has_lost_its_volume(context, first) or has_waited_too_long(first, context.spec.recovery, context.now)
+    is_hopeless = _has_lost_its_volume(context, first) or was_start_interrupted(first, context.pod(first))
+    return is_hopeless or has_waited_too_long(first, context.spec.recovery, context.now)
 
 
 def is_tried_again(first: NodeRecord) -> bool:

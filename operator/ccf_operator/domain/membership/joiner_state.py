@@ -25,10 +25,12 @@ from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
 from ccf_operator.domain.nodes.pod_progress import (
+    START_INTERRUPTED,
     UNTIL_IT_RUNS,
     describe_state,
     has_waited_too_long,
     may_have_started,
+    was_start_interrupted,
 )
 from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.termination import (
@@ -89,6 +91,8 @@ class JoinerState(Enum):
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
     """The joiner is running, or there is no evidence that it is not."""
+    INTERRUPTED = auto()
+    """The pod lost its sandbox before CCF started. Its volume is not the cause."""
     NO_SPREAD_PLACE = auto()
     """The pod was not scheduled at the place that would spread the nodes best. The next joiner accepts a worse one."""
     NO_PLACE = auto()
@@ -149,6 +153,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.HELD_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
+    JoinerState.INTERRUPTED: Consequence(StopReason.NOT_STARTED, "{why}", stop_without_primary=StopReason.NOT_STARTED),
     JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
     JoinerState.NO_PLACE: Consequence(
         StopReason.NOT_STARTED, "No Kubernetes node could run the pod with volume {volume}.", sets_volume_aside=True
@@ -202,6 +207,8 @@ def judge_joiner(
         return JoinerState.RUNNING, ""
     if record.move_deadline is not None and record.state is PodState.UNSCHEDULED:
         return JoinerState.STARTING, ""
+    if was_start_interrupted(record, pod):
+        return JoinerState.INTERRUPTED, START_INTERRUPTED
     if has_placement_failed(context, record):
         return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
     if _is_blocked_by_volume(context, record):

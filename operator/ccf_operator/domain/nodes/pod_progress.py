@@ -1,7 +1,6 @@
 """This module tracks the startup state of a node's pod and decides when to stop waiting for it.
 
-A pod can get stuck in any state: it is unschedulable, a volume does not attach, an image cannot be pulled, or the
-sandbox is lost after the init container has exited (with `restartPolicy: Never`, that pod stays Pending permanently).
+A pod can get stuck in any state: it is unschedulable, a volume does not attach, or an image cannot be pulled.
 Each state has its own deadline, which starts when the pod enters the state. While the `stage` container reads the
 ledger, each progress report extends the deadline.
 """
@@ -36,6 +35,8 @@ UNTIL_IT_RUNS = frozenset({PodState.ATTACHING, PodState.PULLING, PodState.CREATI
 
 WITH_DEADLINE = UNTIL_IT_RUNS | {PodState.UNSCHEDULED}
 """The states that have a deadline. A missing pod has none, because every reconcile tries to create it."""
+
+START_INTERRUPTED = "The pod lost its sandbox while it was starting, for example in a power cut."
 
 _DESCRIPTIONS = {
     PodState.NOT_CREATED: "The pod has not been created.",
@@ -155,6 +156,11 @@ def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -
     if record.state is PodState.STAGING:
         return reads_no_further(since, record.staged, recovery, now)
     return now - since > Backoff(limit, max(limit, LONGEST)).delay(record.tries + 1)
+
+
+def was_start_interrupted(record: NodeRecord, pod: PodView | None) -> bool:
+    """Return whether the kubelet will never start a node, so that no deadline is worth waiting for."""
+    return pod is not None and pod.has_lost_sandbox and not may_have_started(record, pod)
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:

@@ -16,7 +16,13 @@ from ccf_operator.domain.nodes.active_writers import active_writers, describe_wr
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.nodes.machines import machine_of_live_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
-from ccf_operator.domain.nodes.pod_progress import PROGRESS_INTERVAL, describe_state, has_waited_too_long
+from ccf_operator.domain.nodes.pod_progress import (
+    PROGRESS_INTERVAL,
+    START_INTERRUPTED,
+    describe_state,
+    has_waited_too_long,
+    was_start_interrupted,
+)
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import PodView, RefusedEffect
 from ccf_operator.domain.pending_events import Event
@@ -107,6 +113,9 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         record_result(draft, candidate, found)
         if found.again:
             _retry_later(draft, candidate, record, immediately=found.aborted)
+    elif was_start_interrupted(record, draft.pod(record)):
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, START_INTERRUPTED))
+        _retry_later(draft, candidate, record, immediately=True, why=StopReason.NOT_STARTED)
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
         # A pod that never starts shows nothing about the ledger, so it does not count as a try. The next node gets
         # twice as long to start, but the other candidates do not wait for that node.
@@ -217,12 +226,19 @@ def skip_if_refused(draft: Draft, candidate: Candidate) -> None:
     draft.stop_node(record, StopReason.NOT_STARTED)
 
 
-def _retry_later(draft: Draft, candidate: Candidate, record: NodeRecord, *, immediately: bool = False) -> None:
+def _retry_later(
+    draft: Draft,
+    candidate: Candidate,
+    record: NodeRecord,
+    *,
+    immediately: bool = False,
+    why: StopReason = StopReason.ENDED,
+) -> None:
     """Stop a node that failed for a reason other than its ledger, and schedule the next try."""
     candidate.tries += 1
     candidate.retry_at = draft.now + candidates.retry_delay(candidate, immediately=immediately)
     _detach_node(candidate)
-    draft.stop_node(record, StopReason.ENDED)
+    draft.stop_node(record, why)
 
 
 def _detach_node(candidate: Candidate) -> None:

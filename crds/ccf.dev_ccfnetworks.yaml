@@ -540,6 +540,11 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
+                  deferComparison:
+                    description: Whether a recovery can check older ledger files for changes after the service opens. This
+                      needs scrubbing, a recent verification and a second copy. If false, every file is checked before the
+                      operator chooses a winner. The default is true, unless you change `compareBeforeStart`.
+                    type: boolean
                   trustMachineDisks:
                     description: 'If true, the operator assumes that everything a CCF node wrote reached its volume, even
                       if the Kubernetes node crashed. This is unsafe on ordinary disks, including cloud disks, because a power
@@ -3844,6 +3849,13 @@ spec:
                         report:
                           description: Internal.
                           type: string
+                    preferredHost:
+                      description: Internal.
+                      type: string
+                    moveDeadline:
+                      description: Internal.
+                      type: string
+                      format: date-time
                     placement:
                       description: Internal.
                       type: object
@@ -4088,6 +4100,18 @@ spec:
                       - Deleted
                       - Other
                       - Stranded
+                    fallback:
+                      description: Why the node reads or copies a whole ledger.
+                      type: string
+                      enum:
+                      - ExclusiveVolume
+                      - SnapshotFailed
+                      - ScrubFailed
+                      - LedgerDamaged
+                      - NoSnapshot
+                      - ComparisonFailed
+                      - NewVolume
+                      - Other
                     history:
                       description: Internal.
                       type: object
@@ -4304,6 +4328,9 @@ spec:
                     service:
                       description: Key fingerprint of the open service that the lineage last belonged to.
                       type: string
+                    continuedBy:
+                      description: Internal.
+                      type: string
                     nextGeneration:
                       description: Generation that the next node on this volume will write.
                       type: integer
@@ -4356,6 +4383,17 @@ spec:
                     machine:
                       description: Kubernetes node on which the volume was last used.
                       type: string
+                    zone:
+                      description: Zone of that Kubernetes node.
+                      type: string
+                    leftAt:
+                      description: Internal.
+                      type: string
+                      format: date-time
+                    moveFailedAt:
+                      description: Internal.
+                      type: string
+                      format: date-time
                     check:
                       description: Result of the last scrub, which reads and verifies the committed ledger files.
                       type: object
@@ -4399,6 +4437,9 @@ spec:
                           enum:
                           - DiskError
                           - Other
+                        interruptions:
+                          description: Number of consecutive scrubs that were interrupted. They change no earlier result.
+                          type: integer
                         snapshots:
                           description: Number of snapshots that the scrub found.
                           type: integer
@@ -4445,6 +4486,9 @@ spec:
                       required:
                       - at
                       - generation
+                    deferredGeneration:
+                      description: Internal.
+                      type: integer
                     room:
                       description: Disk space on the volume just before its last node started.
                       type: object
@@ -4565,6 +4609,22 @@ spec:
                 required:
                 - command
                 - names
+              surplusClaims:
+                description: PVCs with an old copy of the ledger that no recovery or new node needs. At most 50 are listed,
+                  and only while the network is healthy.
+                type: object
+                properties:
+                  names:
+                    description: Names of the PVCs.
+                    type: array
+                    items:
+                      type: string
+                  command:
+                    description: Command that deletes these PVCs. The operator never deletes them.
+                    type: string
+                required:
+                - command
+                - names
               recoveryToken:
                 description: Token that a CCFRecoveryDecision must contain to start a recovery of the open service. It is
                   valid for one recovery.
@@ -4644,7 +4704,8 @@ spec:
                     additionalProperties:
                       type: string
                   candidates:
-                    description: The recovery candidates, one for each surviving volume.
+                    description: The recovery candidates. The volume of a node that had left the service has one only if it
+                      is pinned or excluded, or may reduce a loss.
                     type: array
                     items:
                       type: object
@@ -4723,7 +4784,7 @@ spec:
                           - done
                           - total
                         result:
-                          description: Outcome of the candidate. Surpassed means that the candidate could not win, so the
+                          description: Outcome of the candidate. Surpassed means that the candidate was not needed, so the
                             operator did not wait for it. That value is not stored, because older plugins reject it. When
                             the attempt has a winner, a candidate in the stage Done without a result is Surpassed.
                           type: string
@@ -4827,8 +4888,12 @@ spec:
                                 type: string
                             uncomparedBytes:
                               description: Size in bytes of previously verified files that the init container did not check
-                                for changes. A separate pod checks them while the candidate runs.
+                                for changes. A separate pod checks them while the candidate runs, unless the candidate's `deferral`
+                                is Deferred.
                               type: integer
+                            deferrable:
+                              description: Internal.
+                              type: boolean
                         compared:
                           description: Progress of the pod that checks previously verified files for changes. Set while that
                             pod runs.
@@ -4852,6 +4917,19 @@ spec:
                           description: Internal.
                           type: string
                           format: date-time
+                        deferral:
+                          description: Deferred if older files are checked for changes after the service opens. Otherwise,
+                            the reason why they are checked first. Absent if the init container left no files to check.
+                          type: string
+                          enum:
+                          - Deferred
+                          - AwaitingSecondCopy
+                          - Disabled
+                          - NotScrubbed
+                          - NoSnapshot
+                          - NotVerified
+                          - NoSecondCopy
+                          - Other
                         comparesFirst:
                           description: Whether the candidate checks all files for changes before CCF starts. Set after one
                             of its nodes failed without that check.
@@ -4973,6 +5051,15 @@ spec:
                     type: array
                     items:
                       type: string
+                  olderLedgers:
+                    description: Internal.
+                    type: object
+                    additionalProperties:
+                      type: string
+                  losslessSince:
+                    description: Internal.
+                    type: string
+                    format: date-time
                   excluded:
                     description: Volumes that an administrator has excluded from this attempt.
                     type: array

@@ -7,7 +7,9 @@ import json
 from datetime import datetime
 from functools import cache
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.scrub_report import ScrubReport, dump_report
+from ccf_operator.domain.effects import BackfillVolume, Effect
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.simulation.history import History
@@ -43,9 +45,19 @@ class ScrubbedKubernetes(Kubernetes):
             claim.staged[pod.record.generation].snapshot = SNAPSHOT
 
 
+class ScrubbedHistory(History):
+    """A history in which backfill pods run and succeed."""
+
+    def carry_out(self, effect: Effect, status: NetworkStatus) -> None:
+        if isinstance(effect, BackfillVolume):
+            self.cluster.scrub(effect.pod, status.node(effect.node).volume, self.now)
+            self.cluster.scanners[effect.pod].role = labels.Role.BACKFILL
+        super().carry_out(effect, status)
+
+
 @cache
 def _scrubbed() -> History:
-    history = History(3, recovery={"trustMachineDisks": True}, storage={"retention": "KeepLineages"})
+    history = ScrubbedHistory(3, recovery={"trustMachineDisks": True}, storage={"retention": "KeepLineages"})
     history.cluster = ScrubbedKubernetes(history.ccf, 5)
     history.cluster.has_long_ledgers = True
     history.settle()

@@ -26,7 +26,7 @@ from ccf_operator.api.node_status import Command, Ended, LedgerHistory, Terminat
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.ledger import branches
 from ccf_operator.ccf.ledger.branches import Joined
-from ccf_operator.ccf.ledger.checkpoints import SAMPLE, VerifiedLedger
+from ccf_operator.ccf.ledger.checkpoints import NOTHING, SAMPLE, VerifiedLedger
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.ccf.pinned_tls import PeerIdentity
@@ -1514,7 +1514,7 @@ MUTATIONS = (
         20,
         "a candidate compares only samples of verified files",
         "stage.surveying.survey_with_comparison_deadline",
-        lambda _seconds, *others: (surveying.survey_and_checkpoint(*others), ()),
+        lambda _seconds, *others: (surveying.survey_and_checkpoint(*others), surveying.KnownFiles((), NOTHING, ())),
         UnitTest(
             "stage.test_surveying",
             "test_candidate_detects_a_bit_flipped_after_verification",

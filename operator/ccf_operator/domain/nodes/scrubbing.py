@@ -315,7 +315,8 @@ def _due(context: ReadOnlyContext, may_be_whole: bool) -> Iterator[ScrubVolume]:
         last_whole = check.whole_at if check is not None else None
         due = may_be_whole and context.now - (last_whole or since) >= storage.scrub_interval
         if record.volume in uncompared_volumes(context.status):
-            yield ScrubVolume(node=record.name, whole=True)
+            if may_be_whole:
+                yield ScrubVolume(node=record.name, whole=True)
         elif not is_at_rest(context.status):
             if due:
                 yield ScrubVolume(node=record.name, whole=True)

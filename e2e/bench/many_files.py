@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -50,10 +49,10 @@ def _transfer(volume: Path) -> None:
     from unit.stage.transfers import VolumeTransfer
 
     end = chain(ledger_files(volume / "gen-0/ledger"))[-1].last or 0
-    (history := volume.parent / "target/gen-0/history").mkdir(parents=True)
-    with surveying_in_background(history.parents[1], history, say):
-        assert VolumeTransfer(volume)(HistoryRequest(0, end, part=Part.CHUNKS), history.parent)
-    shutil.rmtree(history.parents[1])
+    with tempfile.TemporaryDirectory() as target:
+        (history := Path(target, "gen-0/history")).mkdir(parents=True)
+        with surveying_in_background(Path(target), history, say):
+            assert VolumeTransfer(volume, patience=600)(HistoryRequest(0, end, part=Part.CHUNKS), history.parent)
 
 
 _SYNC = """

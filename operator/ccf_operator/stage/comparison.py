@@ -71,8 +71,10 @@ def compare_needed_files(files: KnownFiles, snapshot: int, reading: Reading) -> 
 
 def list_uncompared(volume: Path, generation: Path, files: KnownFiles) -> None:
     """Record the files that the `compare` command must check for this generation. Raises OSError."""
-    listed = [(str(file.path).removeprefix(f"{volume}/"), file.size, file.digest) for file in files]
-    create_file(generation / UNCOMPARED, json.dumps(listed).encode())
+    content = bytearray()
+    for path, size, digest in files:
+        content += b"," + json.dumps((str(path).removeprefix(f"{volume}/"), size, digest)).encode()
+    create_file(generation / UNCOMPARED, b"[%s]" % memoryview(content)[1:])
 
 
 def compare(
@@ -88,9 +90,9 @@ def compare(
     listed = json.loads((volume / layout.generation(generation) / UNCOMPARED).read_bytes())
     reading.expect(sum(size for _, size, _ in listed))
     for path, size, digest in listed:
-        file = KnownFile(volume / path, size, digest)
-        if not is_unchanged(file, reading):
+        if not is_unchanged(KnownFile(f"{volume}/{path}", size, digest), reading):
             forget_verified(writable)
-            raise Changed(f"{file.path.name} is unreadable or has changed since it was verified.")
+            raise Changed(f"{Path(path).name} is unreadable or has changed since it was verified.")
+    del listed  # It does not fit in memory together with the checkpoint.
     with suppress(OSError):  # a failure only makes the next survey slower
         write_verified(writable / layout.VERIFIED, replace(read_verified(volume), read_at=began))

@@ -48,7 +48,8 @@ def fetch_chunks(
             source: connections.enter_context(closing(NodeFiles(source, AMPLE, service_certificate)))
             for source in sources
         }
-        offers = _offers(list(nodes.values()), last_contiguous_seqno(generation / HISTORY), request.evidence, say)
+        held = last_contiguous_seqno(generation / HISTORY)
+        offers = _offers(list(nodes.values()), held, request.evidence, say, reading)
         size = sum(offer.size for offer in offers)
         require_room(generation, size)
         reading.expect(size)
@@ -69,7 +70,7 @@ def fetch_chunks(
     sync_directory(generation / HISTORY)
 
 
-def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Offer]:
+def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say, reading: Reading) -> list[Offer]:
     """Find consecutive files from `after` to `up_to`. A node that does not respond is not queried again."""
     offers: list[Offer] = []
     while after < up_to:
@@ -86,6 +87,8 @@ def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say) -> list[Of
             say("not-served", seqno=after + 1)
             break
         offers.append(offer)
+        reading.enter(offer.name)
+        reading.reach(1)  # An offer reads one byte. A long search without progress would count as a stall.
         after = offer.seqno
     return offers
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.entries import Damaged, TornTail, read_entries
-from ccf_operator.ccf.ledger.files import LedgerFile, ledger_files
+from ccf_operator.ccf.ledger.files import LedgerFile, named_file
 from ccf_operator.contract import layout
 from ccf_operator.model.txid import TxID
 
@@ -25,7 +25,8 @@ def has_transaction(volume: Path, generation: int, tx_id: TxID) -> bool:
     for pause in (0.0, *PAUSES):
         time.sleep(pause)
         with suppress(FileNotFoundError):
-            if any(_holds(file, tx_id) for file in ledger_files(ledger)):
+            files = filter(None, (named_file(ledger, name) for name in os.listdir(ledger)))
+            if any(_holds(file, tx_id) for file in files):
                 return True
     return False
 

@@ -40,11 +40,12 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
     numbers = generation_numbers(volume)
     problems: list[str] = []
     best: tuple[tuple[int, TxID], VolumeAnnotation] | None = None
-    for number in numbers:
+    found = None
+    for number in reversed(numbers):  # Oldest first, so that each survey continues the previous one.
         lineage = recorded_lineage(volume, number)
         try:
-            ledger = read_lineage(ledger_directories(volume, lineage))
-            found = survey_on_volume(volume, ledger, say, reading)
+            directories = ledger_directories(volume, lineage)
+            found = survey_on_volume(volume, read_lineage(directories), say, reading, earlier=found)
         except OSError as error:
             problems.append(f"gen-{number} cannot be read: {type(error).__name__}: {error.strerror}.")
             continue
@@ -52,7 +53,7 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
             problems.append(f"gen-{number} {_rejection_reason(found)}")
             continue
         reaches = (found.recovery_count or 0, found.last_signed)
-        if best is None or reaches > best[0]:
+        if best is None or reaches >= best[0]:
             best = (
                 reaches,
                 VolumeAnnotation(
@@ -67,7 +68,7 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
             )
     if best is None and not problems:
         problems.append("The volume has no ledger generations.")
-    return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(problems))
+    return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(reversed(problems)))
 
 
 def _summary(volume: Path, numbers: list[int]) -> ManifestSummary:

@@ -6,6 +6,7 @@ To survey a ledger is to read it offline and verify its signatures. A checkpoint
 from __future__ import annotations
 
 import math
+import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -37,7 +38,7 @@ After this time, the whole ledger is read again, because a disk can silently cor
 class KnownFile(NamedTuple):
     """A previously verified committed file, with its size in bytes and the digest of all its bytes at that time."""
 
-    path: Path
+    path: Path | str
     size: int
     digest: str
 
@@ -53,7 +54,7 @@ class KnownFiles:
     def __iter__(self) -> Iterator[KnownFile]:
         for position in self.positions:
             known = self.verified.files[position]
-            yield KnownFile(self.ledger[position].path, known.size, known.digest)
+            yield KnownFile(self.ledger[position].location, known.size, known.digest)
 
     @property
     def size(self) -> int:
@@ -67,14 +68,20 @@ def is_recent(verified: VerifiedLedger, now: float) -> bool:
 
 
 def survey_on_volume(
-    volume: Path, lineage: Lineage, say: Say, reading: Reading, clock: Callable[[], float] = time.time
+    volume: Path,
+    lineage: Lineage,
+    say: Say,
+    reading: Reading,
+    clock: Callable[[], float] = time.time,
+    earlier: Survey | None = None,
 ) -> Survey:
     """Survey a lineage, skipping unchanged files that a recent survey of this volume verified. Raises OSError.
 
-    Files are compared by samples, so corruption between the samples is not detected.
+    That survey is the stored one or `earlier`. Corruption outside the samples that are compared is not detected.
     """
-    verified = read_verified(volume).part_of(chain(lineage.committed))
-    if is_recent(verified, clock()):
+    known = (read_verified(volume), *([earlier.verified] if earlier is not None else []))
+    usable = (it.part_of(chain(lineage.committed)) for it in known if is_recent(it, clock()))
+    if (verified := max(usable, key=lambda it: it.skipped, default=None)) is not None:
         return _survey_after(verified, lineage, say, reading, clock)
     return survey_whole(lineage, say, reading, clock)
 
@@ -109,7 +116,7 @@ def survey_with_comparison_deadline(
         if not is_unchanged(file, reading):
             # Delete the checkpoints first. If this survey is interrupted, a survey by samples would skip the file.
             forget_verified(volume)
-            say("changed-since-verified", file=file.path.name)
+            say("changed-since-verified", file=ledger[position].name)
             verified = verified.first(position)
             left = replace(left, positions=())
             break
@@ -124,7 +131,7 @@ def is_unchanged(file: KnownFile, reading: Reading) -> bool:
     """Return whether all bytes of a file match its verified digest. Return False if the file is unreadable."""
     from ccf_operator.ccf.ledger.checkpoints import digest_all_bytes
 
-    reading.enter(file.path.name)
+    reading.enter(os.path.basename(file.path))
     try:
         return digest_all_bytes(file.path, reading.reach) == file.digest
     except OSError:
@@ -176,8 +183,8 @@ def survey_with_progress(
 
     def progress(file: LedgerFile, offset: int) -> None:
         if offset == 0:
-            reading.enter(file.path.name)
-            say("surveying", file=file.path.name, done=reading.done, total=reading.total)
+            reading.enter(file.name)
+            say("surveying", file=file.name, done=reading.done, total=reading.total)
         reading.reach(offset)
 
     return survey_lineage(lineage, progress, verified)

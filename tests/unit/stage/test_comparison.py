@@ -58,7 +58,7 @@ def test_only_unverified_files_are_read_when_no_comparison_time_is_allowed(tmp_p
 def test_files_are_compared_until_the_deadline(tmp_path: Path, ledger: Path, seconds: float, left: list[str]) -> None:
     clock = itertools.count(0.0).__next__
     _, uncompared = survey_with_comparison_deadline(seconds, tmp_path, read_lineage([ledger]), silent, Reading(), clock)
-    assert [file.path.name for file in uncompared] == left
+    assert [Path(file.path).name for file in uncompared] == left
 
 
 def test_verification_time_advances_only_after_the_comparer_succeeds(tmp_path: Path, ledger: Path) -> None:

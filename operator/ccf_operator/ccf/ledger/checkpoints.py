@@ -159,10 +159,10 @@ def digest_samples(path: Path, size: int) -> str:
     return digest.hexdigest()
 
 
-def digest_all_bytes(path: Path, reach: Callable[[int], None]) -> str:
+def digest_all_bytes(path: Path | str, reach: Callable[[int], None]) -> str:
     """Return the hex XXH3-128 of a file. `reach` is called with the number of bytes read so far. Raises OSError."""
     digest, block, offset = xxh3_128(), memoryview(bytearray(_BLOCK)), 0
-    with path.open("rb", buffering=0) as file:
+    with io.FileIO(path) as file:
         while size := file.readinto(block):
             digest.update(block[:size])
             reach(offset := offset + size)

@@ -6,6 +6,8 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
+_DECODER = json.JSONDecoder()
+
 
 class VerifiedFile(NamedTuple):
     """A committed file at the time it was read.
@@ -34,7 +36,7 @@ class VerifiedFiles(Sequence[VerifiedFile]):
     def __getitem__(self, index: int | slice) -> Any:
         chosen = range(self._length)[index]
         if isinstance(chosen, int):
-            return VerifiedFile(*json.loads(self.rows[chosen].decode()))
+            return VerifiedFile(*_DECODER.raw_decode(self.rows[chosen].decode())[0])
         is_prefix = chosen == range(len(chosen))
         return VerifiedFiles(self.rows if is_prefix else [self.rows[number] for number in chosen], len(chosen))
 

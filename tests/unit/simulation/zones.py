@@ -20,7 +20,7 @@ RACK = "example.com/rack"
 
 
 def _matches(selector, found):
-    expressions = selector.get("matchExpressions", ())
+    expressions = [*selector.get("matchExpressions", ()), *selector.get("matchFields", ())]
     return selector.get("matchLabels", {}).items() <= found.items() and all(
         (found.get(one["key"]) in one["values"]) == (one["operator"] == "In") for one in expressions
     )
@@ -97,11 +97,12 @@ class ZonedKubernetes(Kubernetes):
         return True
 
     def _penalties(self, terms, machine):
+        fields = self.labels[machine] | {"metadata.name": machine}
         zones = terms["affinity"].get("nodeAffinity", {}).get(PREFERRED, ())
         soft = (one for one in terms["topologySpreadConstraints"] if one["whenUnsatisfiable"] == "ScheduleAnyway")
         apart = terms["affinity"]["podAntiAffinity"].get(PREFERRED, ())
         return (
-            -sum(one["weight"] * _matches(one["preference"], self.labels[machine]) for one in zones),
+            -sum(one["weight"] * _matches(one["preference"], fields) for one in zones),
             sum(self._count(one, machine, terminating=False) for one in soft),
             sum(one["weight"] * self._count(one["podAffinityTerm"], machine, terminating=True) for one in apart),
             -self._count({"topologyKey": self.key}, machine, terminating=True),

@@ -18,7 +18,7 @@ from ccf_operator.domain.recovery.older_volumes import older_candidates
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
 
 GRACE = timedelta(seconds=5)
-"""How long the remaining candidates may take after data loss is ruled out."""
+"""How long the remaining nodes may take once the attempt can continue without them."""
 
 OLDER_UNSCHEDULED = timedelta(seconds=30)
 """How long an older volume's candidate may be unschedulable. Such a volume is often bound to a host that is gone."""

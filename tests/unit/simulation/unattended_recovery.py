@@ -20,6 +20,7 @@ def assert_reopens(history: History, case: StandingCase | None) -> None:
     wait_for_choice(history)
     assert has_winner(history), history.status.message
     reconcile_until(history, lambda: history.status.attempt.phase is AttemptPhase.AWAITING_MEMBERS, passes=200)
+    history.settle()  # An operator member proposes the opening.
     history.accept()
     history.submit_shares()
     history.settle()

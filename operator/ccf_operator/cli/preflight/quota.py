@@ -42,8 +42,7 @@ def demand(
     spec: CCFNetworkSpec, status: NetworkStatus, objects: Mapping[str, Object], pods: Sequence[Object]
 ) -> Demand:
     """Return what a recovery needs. `objects` are the samples by ID, and `pods` are the network's existing pods."""
-    service = status.service.public_key
-    candidates = max(spec.nodes, sum(bool(one.lineage) and one.service == service for one in status.volumes))
+    candidates = max(spec.nodes, len({record.volume for record in status.service_nodes()}))
     candidate, joiner = [objects["pod.candidate"], _CONFIG_MAP], [objects["pod.joiner"], _CONFIG_MAP]
     shared = spec.storage.access_mode is not AccessMode.READ_WRITE_ONCE_POD
     comparer = [objects["pod.comparer"]] if shared else []

@@ -171,7 +171,7 @@ def plan(network: Network) -> RecoveryPlan:
         )
     done = sum(c.result is not None for c in attempt.candidates)
     return RecoveryPlan(
-        f"Candidates with a result: {done} of {len(attempt.candidates)}. When all candidates have finished or timed "
+        f"Candidates with a result: {done} of {len(attempt.candidates)}. When enough of them have finished or timed "
         "out, the operator selects the highest TxID, comparing views first. It continues only if no committed "
         "transaction can be missing from that ledger.",
         _reasons(attempt),
@@ -265,7 +265,7 @@ def _without_attempt(network: Network, start: str) -> RecoveryPlan:
             if mode == RecoveryMode.MANUAL
             else "It then selects the best result automatically, if that is safe."
         )
-        return RecoveryPlan(f"The operator starts a recovery from every surviving volume. {then}", evidence)
+        return RecoveryPlan(f"The operator starts a recovery from the surviving volumes. {then}", evidence)
     if status.quorum.verdict is Verdict.SUSPECTED:
         now = (
             "The operator is waiting until the quorum returns or its loss is proven. Unresponsive nodes may still be "

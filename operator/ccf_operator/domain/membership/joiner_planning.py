@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Backfill, Command, NodeRecord
+from ccf_operator.api.node_status import Backfill, Command, NodeRecord, StopReason
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
@@ -116,7 +116,8 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     unreachable = {
         candidate.volume
         for candidate in (attempt.candidates if attempt else [])
-        if candidate.result in (CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT, CandidateResult.EXCLUDED)
+        if candidate.result in (CandidateResult.UNREACHABLE, CandidateResult.EXCLUDED)
+        or (candidate.result is CandidateResult.TIMED_OUT and candidate.tx_id is None)  # With a TxID, it was only slow.
     }
     needed = set(context.status.configuration.nodes) if context.status.configuration and attempt is None else set()
     held = _held_volumes(context)
@@ -279,6 +280,8 @@ def _volume_to_retry(context: ReadOnlyContext) -> VolumeRecord | None:
 
 
 def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
+    if record.stop is StopReason.TARGET_GONE and record.move_deadline is not None:
+        return now < record.move_deadline  # Its replacement can take the same volume once it has terminated.
     follows = record.command is Command.JOIN and record.generation > 0 and record.stop is None
     return follows and record.machine is None and now - record.planned_at < PLACING
 

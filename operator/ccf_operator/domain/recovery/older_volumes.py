@@ -32,11 +32,13 @@ def is_provably_older(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
         return False
     if any(record.attempt is None for record in context.status.nodes_on_volume(volume.name)):
         return False  # The members may have trusted that node unobserved.
-    voters = frozenset[str]().union(*(nodes for _, nodes in configurations_to_cover(attempt)))
     if context.claim(volume.name) is None:
-        return voters <= attempt.node_volumes.keys()
-    writer = _writer(context, volume)
-    return writer is not None and writer not in voters
+        return _voters(attempt) <= attempt.node_volumes.keys()
+    return _writer(context, volume) not in (None, *_voters(attempt))
+
+
+def _voters(attempt: Attempt) -> set[str]:
+    return {node for _, nodes in configurations_to_cover(attempt) for node in nodes}
 
 
 def _writer(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
@@ -45,10 +47,10 @@ def _writer(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
     return annotation.node_id if annotation is not None and annotation.lineage == volume.lineage else None
 
 
-def needs_candidate(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Return whether a volume has a candidate regardless of the other results."""
-    is_decided = volume.name == context.attempt.pinned or volume.name in context.attempt.excluded
-    return is_decided or not is_provably_older(context, volume)
+def is_named(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a decision names a volume, or a configuration names the node that wrote it."""
+    attempt = context.attempt
+    return volume.name in (attempt.pinned, *attempt.excluded) or _writer(context, volume) in _voters(attempt)
 
 
 def may_reduce_loss(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -77,7 +79,8 @@ def older_candidates(context: ReadOnlyContext) -> list[tuple[Candidate, VolumeRe
     return [
         (candidate, volume)
         for candidate in attempt.candidates
-        if (volume := context.status.volume(candidate.volume)) is not None and not needs_candidate(context, volume)
+        if (volume := context.status.volume(candidate.volume)) is not None
+        if is_provably_older(context, volume) and not is_named(context, volume)
         if candidate.survey is None
         or all(seqno <= attempt.configuration_seqno for seqno in candidate.survey.configuration_seqnos)
     ]

@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import Candidate, CandidateStage
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery import approval
 from ccf_operator.domain.recovery.candidates import is_unschedulable
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.fencing import is_machine_down
-from ccf_operator.domain.recovery.older_volumes import older_candidates
+from ccf_operator.domain.recovery.older_volumes import is_beaten, older_candidates
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
+from ccf_operator.domain.recovery.results import Judgement
 
 GRACE = timedelta(seconds=5)
 """How long the remaining nodes may take once the attempt can continue without them."""
@@ -76,3 +77,17 @@ def stranded_candidates(context: ReadOnlyContext) -> Iterator[tuple[Candidate, s
         for candidate, _ in older_candidates(context):
             if candidate.result is None and context.now - since >= OLDER_UNSCHEDULED:
                 yield candidate, "The volume has an older ledger, and its pod cannot be scheduled."
+
+
+def unfinished_results(attempt: Attempt) -> list[tuple[Candidate, Judgement]]:
+    """Return the results of the candidates that still have none when the winner is chosen."""
+    why = "The candidate had not finished. The other volumes hold all committed data."
+    results = []
+    for candidate in (it for it in attempt.candidates if it.result is None):
+        survey = candidate.survey
+        end = survey.last_signed if survey is not None and survey.sound else None
+        result = (
+            CandidateResult.SURPASSED if survey is None or is_beaten(attempt, candidate) else CandidateResult.TIMED_OUT
+        )
+        results.append((candidate, Judgement(result, "" if candidate in surpassed_candidates(attempt) else why, end)))
+    return results

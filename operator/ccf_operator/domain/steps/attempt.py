@@ -31,7 +31,7 @@ from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.fencing import revocably_fenced
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
-from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks, surpassed_candidates
+from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
     are_joiners_settled,
@@ -58,7 +58,7 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.active_site import hand_over, hold_choice, repeat_claim, update_claim
 from ccf_operator.domain.steps.attempt_lifecycle import enter, move
-from ccf_operator.domain.steps.candidate_list import add_needed_candidates, add_older_candidates, drop_older_candidates
+from ccf_operator.domain.steps.candidate_list import add_named_candidates, add_older_candidates, drop_older_candidates
 from ccf_operator.domain.steps.candidates import (
     gather_results,
     record_result,
@@ -94,7 +94,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         retry_corrected_candidates(draft)
         fence_volumes(draft, loss)
         gather_results(draft)
-        add_needed_candidates(draft)
+        add_named_candidates(draft, loss)
         drop_older_candidates(draft)
         _reconcile_candidates(draft, loss)
         if attempt.winner is not None:
@@ -133,7 +133,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     elif (hold := hold_choice(draft)) is not None:
         enter(attempt, hold)
     else:
-        _make_choice(draft)
+        _make_choice(draft, loss)
 
 
 def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
@@ -149,7 +149,7 @@ def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
             skip_if_refused(draft, candidate)
 
 
-def _make_choice(draft: Draft) -> None:
+def _make_choice(draft: Draft, loss: QuorumLoss) -> None:
     """Record the possible data loss and any ledger forks, and act on the result of `choose`.
 
     The result is a winner, a reason to wait, or the replacement of this attempt with one that recovers another service.
@@ -176,7 +176,8 @@ def _make_choice(draft: Draft) -> None:
                 draft.add(Event(EventReason.STANDING_APPROVAL_APPLIED, applied, warning=True))
             _record_winner(draft, winner)
         case AttemptState(phase, reason, message) as state:
-            if phase is AttemptPhase.AWAITING_APPROVAL and assessment.loss_possible and add_older_candidates(draft):
+            offers_loss = phase is AttemptPhase.AWAITING_APPROVAL and assessment.loss_possible
+            if offers_loss and add_older_candidates(draft, loss):
                 enter(attempt, AttemptState(AttemptPhase.RECOVERING))
                 return
             has_changed = (phase, reason) != (attempt.phase, attempt.reason)
@@ -203,12 +204,8 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt = draft.attempt
     if attempt.base_attempt is not None:
         attempt_lifecycle.adopt_prior_network(draft)
-    verified = {it.volume: it.survey.last_signed for it in surpassed_candidates(attempt) if it.survey is not None}
-    for candidate in attempt.candidates:
-        if candidate.result is None:
-            end = verified.get(candidate.volume)
-            why = "The candidate had not finished. The other volumes hold all committed data." if end is None else ""
-            record_result(draft, candidate, Judgement(CandidateResult.SURPASSED, why, tx_id=end))
+    for candidate, result in waiting.unfinished_results(attempt):
+        record_result(draft, candidate, result)
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now

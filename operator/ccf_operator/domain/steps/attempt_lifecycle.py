@@ -32,7 +32,7 @@ from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.domain.steps.candidate_list import add_needed_candidates
+from ccf_operator.domain.steps.candidate_list import add_first_candidates
 from ccf_operator.model.plurals import counted
 
 HISTORY = 10
@@ -46,7 +46,7 @@ def begin_attempt(draft: Draft) -> Attempt:
         status.counters.next_attempt = attempt.number + 1
     status.attempt, status.start, status.paused = attempt, None, None
     status.service.status = None
-    add_needed_candidates(draft)
+    add_first_candidates(draft)
     volumes = counted(len(attempt.candidates), "volume")
     message = f"Quorum loss is proven. Recovery attempt {attempt.number} starts with {volumes}."
     draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(status, before=None))

@@ -3,25 +3,40 @@
 from __future__ import annotations
 
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery import older_volumes
 from ccf_operator.domain.recovery.next_attempt import new_candidate
+from ccf_operator.domain.steps.fencing import fence_volumes
 
 
-def add_needed_candidates(draft: Draft) -> None:
-    """Add a candidate for each volume that is pinned or can hold the latest commit."""
+def add_first_candidates(draft: Draft) -> None:
+    """Add a candidate for each volume that can hold the latest commit."""
     for volume in older_volumes.volumes_without_candidate(draft.status, draft.attempt):
-        if older_volumes.needs_candidate(draft, volume):
+        if not older_volumes.is_provably_older(draft, volume):
             draft.attempt.candidates.append(new_candidate(draft.status, volume))
 
 
-def add_older_candidates(draft: Draft) -> bool:
-    """Add candidates for the older volumes that may reduce a loss, and return whether there are such volumes."""
+def add_named_candidates(draft: Draft, loss: QuorumLoss) -> None:
+    """Start candidates on a pinned volume, and on the volumes of a configuration that a ledger has revealed."""
+    unread = older_volumes.volumes_without_candidate(draft.status, draft.attempt)
+    _start(draft, loss, [volume for volume in unread if older_volumes.is_named(draft, volume)])
+
+
+def add_older_candidates(draft: Draft, loss: QuorumLoss) -> bool:
+    """Start candidates on the older volumes that may reduce a loss, and return whether there are such volumes."""
     unread = older_volumes.volumes_without_candidate(draft.status, draft.attempt)
     wanted = [volume for volume in unread if older_volumes.may_reduce_loss(draft, volume)]
-    if wanted and not older_volumes.is_capacity_needed(draft):
-        draft.attempt.candidates.extend(new_candidate(draft.status, volume) for volume in wanted)
+    if not older_volumes.is_capacity_needed(draft):
+        _start(draft, loss, wanted)
     return bool(wanted)
+
+
+def _start(draft: Draft, loss: QuorumLoss, volumes: list[VolumeRecord]) -> None:
+    if volumes:
+        draft.attempt.candidates.extend(new_candidate(draft.status, volume) for volume in volumes)
+        fence_volumes(draft, loss)
 
 
 def drop_older_candidates(draft: Draft) -> None:

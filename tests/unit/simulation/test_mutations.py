@@ -1766,6 +1766,38 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        16,
+        "the second copy is surplus before the comparison",
+        "domain.cluster.surplus_volumes._are_nodes_sufficient",
+        lambda _context: True,
+        UnitTest(
+            "domain.cluster.test_surplus_volumes",
+            "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
+            {"why": "comparison pending"},
+        ),
+    ),
+    Mutation(
+        16,
+        "a branch that was not chosen is surplus",
+        "domain.cluster.surplus_volumes._is_redundant",
+        lambda context, volume: not any(context.status.nodes_on_volume(volume.name)),
+        UnitTest(
+            "domain.cluster.test_surplus_volumes",
+            "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
+            {"why": "another branch"},
+        ),
+    ),
+    Mutation(
+        16,
+        "a volume leaves a deleted host before its node is retired",
+        "domain.membership.joiner_planning.relevant_node_ids",
+        lambda _status: set(),
+        UnitTest(
+            "domain.membership.test_volume_moves",
+            "test_recovery_does_not_take_a_volume_from_a_deleted_host_before_its_node_is_retired",
+        ),
+    ),
+    Mutation(
         29,
         "a new node is placed without regard to zones",
         "domain.placement.arrivals.place_joiner",

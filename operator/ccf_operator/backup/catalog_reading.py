@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from ccf_operator.backup.catalog import Catalog
-from ccf_operator.backup.manifest import BadManifest, Manifest, NotAManifest, StoredFile
+from ccf_operator.backup.manifest import BadManifest, Manifest, NotAManifest
 from ccf_operator.backup.object_store import EXPIRED, MANIFESTS, BackupStore, backup_named_by
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_listing import Problem, SkippedObject
@@ -53,7 +53,6 @@ def _read(directory: str, keys: Iterable[str], read: Callable[[str], Manifest]) 
     missing: list[str] = []
     backups: list[Manifest] = []
     skipped: list[SkippedObject] = []
-    known: dict[StoredFile, StoredFile] = {}
     outages = Outages()
     for key in sorted(keys):
         try:
@@ -68,10 +67,7 @@ def _read(directory: str, keys: Iterable[str], read: Callable[[str], Manifest]) 
             outages.tolerate(error)
             skipped.append(skipped_object(f"{directory}/{key}", error))
         else:
-            # Backups of one ledger list the same files. Share those objects, or the manifests of a long ledger would
-            # not fit in memory.
-            shared = tuple(known.setdefault(file, file) for file in found.chunks)
-            backups.append(found.model_copy(update={"chunks": shared}))
+            backups.append(found)
     return Catalog(tuple(backups), tuple(skipped)), missing
 
 

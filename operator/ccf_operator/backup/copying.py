@@ -5,8 +5,9 @@ CCF stores the ledger in files called chunks. It appends to the last, open chunk
 
 from __future__ import annotations
 
+import itertools
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -17,19 +18,21 @@ from ccf_operator.backup.catalog import Catalog, Position, furthest_first
 from ccf_operator.backup.catalog_messages import copy_warnings, other_branch_refusal
 from ccf_operator.backup.catalog_reading import read_catalog
 from ccf_operator.backup.finding import describe_existing
-from ccf_operator.backup.incremental import NO_BASE, Base, find_base, with_checkpoint
+from ccf_operator.backup.incremental import NO_BASE, UNVERIFIED, Base, find_base, with_checkpoint
 from ccf_operator.backup.manifest import (
     Manifest,
     StoredFile,
     digest_end,
     digest_manifest,
     distinct_services,
+    files_of,
 )
-from ccf_operator.backup.object_store import MANIFESTS, BackupStore, Corrupted, StoredObject
+from ccf_operator.backup.object_store import MANIFESTS, BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.pruning import apply_retention
 from ccf_operator.backup.repairs import Repairs
 from ccf_operator.backup.retention import GRACE
+from ccf_operator.backup.stored_files import FileListing, StoredObject
 from ccf_operator.backup.verification import (
     BackupDamaged,
     describe_backup,
@@ -48,7 +51,7 @@ from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import Say, survey_on_volume, survey_whole, survey_with_progress
+from ccf_operator.stage.surveying import Say, survey_on_volume, survey_with_progress
 from ccf_operator.stage.volume_check import check_volume
 
 CHUNK_CLOSE_TIMEOUT = 30.0
@@ -144,12 +147,15 @@ def _make_backup(
         survey = survey_with_progress(lineage, say, _ThrottledReading(store), base.verified)
     else:
         survey = survey_on_volume(volume, lineage, say, _ThrottledReading(store))
+    survey = replace(survey, verified=UNVERIFIED)  # This frees the list of files.
     if not survey.sound:  # Report damage only if a second, full read also finds it.
-        base, survey = NO_BASE, _require_intact(lineage := _committed_ledger(volume, order.generation), store, say)
+        del lineage
+        base = NO_BASE
+        survey = _require_intact(lineage := _committed_ledger(volume, order.generation), store, say)
     if survey.last_signed is None or not survey.opened:
         raise _NotCopied("No committed ledger file shows that the service was opened.")
     lineage = replace(lineage, committed=tuple(chain(lineage.committed)))
-    services = distinct_services((*base.services, *service_chain(lineage.committed[len(base.chunks) :])))
+    services = distinct_services((*base.services, *service_chain(lineage.committed[len(base.chunks) :], store.advance)))
     _require_same_branch(catalog, Position.at(services, survey.last_signed.seqno), order)
     manifest, sent = _send(volume, order, store, lineage, survey, KnownFiles.of(stored, others, base, now), clock, say)
     repairs = Repairs(volume, order.generation, store, say)
@@ -160,13 +166,17 @@ def _make_backup(
         repairs.replace_archived([*base.chunks, *(one for one in manifest.snapshots if one in base.snapshots)], stored)
         # For files in both listings, use the entry from before the upload. If a file of the base backup was rewritten
         # since then, the next backup sees the difference and verifies it again.
-        listed = store.files() | stored
+        listed = store.files()
+        listed.update(stored)
         verified = read_back(repairs.fetch, manifest, base, scratch, say)
         return with_checkpoint(manifest, verified, base, listed), sent + repairs.sent_bytes
     # A chunk was corrupted before its upload: on this volume since its last verification, or on the volume that an
     # earlier backup copied it from.
     survey = _require_intact(lineage, store, say)
-    by_digest_only = KnownFiles({}, frozenset(file.digest for file in manifest.files), NO_BASE)
+    by_digest_only = KnownFiles(
+        {}, FileListing((it.digest, StoredObject(it.size, now)) for it in manifest.files), NO_BASE
+    )
+    del manifest
     manifest, resent = _send(volume, order, store, lineage, survey, by_digest_only, clock, say)
     listed = store.files()
     try:
@@ -223,7 +233,7 @@ class _ThrottledReading(Reading):
 
 
 def _require_intact(lineage: Lineage, store: BackupStore, say: Say) -> Survey:
-    survey = survey_whole(lineage, say, _ThrottledReading(store))
+    survey = survey_with_progress(lineage, say, _ThrottledReading(store), UNVERIFIED)
     if not survey.sound:
         raise _NotCopied("The ledger on the volume is damaged.", " ".join(survey.problems))
     return survey
@@ -233,33 +243,33 @@ def _require_intact(lineage: Lineage, store: BackupStore, say: Say) -> Survey:
 class KnownFiles:
     """The files that do not need an upload.
 
-    `files` maps the name, size and end digest of each file in other backups to its digest. `stored` has the digests
+    `files` has the files of other backups, by the `hash` of their name, size and end digest. `stored` has the digests
     that are in backup storage. `base` has the chunks of the base backup.
     """
 
-    files: Mapping[tuple[str, int, str], str]
-    stored: frozenset[str]
+    files: Mapping[int, StoredFile]
+    stored: Container[str]
     base: Base
 
     @classmethod
-    def of(
-        cls, stored: Mapping[str, StoredObject], manifests: Iterable[Manifest], base: Base, now: datetime
-    ) -> KnownFiles:
+    def of(cls, stored: FileListing, manifests: Iterable[Manifest], base: Base, now: datetime) -> KnownFiles:
         """Return the stored files that a new backup can reuse instead of uploading them.
 
         A file that a manifest lists is reusable if its stored size matches. A file that no manifest lists is reusable
         only if it was uploaded recently, because the retention policy could delete an older one during this backup.
         """
         # If a corrupted copy of a file was uploaded, the manifests disagree. The furthest verified one is right.
-        best_last = sorted(reversed(furthest_first(manifests)), key=lambda one: one.was_verified)
-        files = {(it.name, it.size, it.end): it for one in best_last for it in one.files}
-        sizes = {it.digest: it.size for it in files.values()}
-        reusable = {
-            digest
-            for digest, one in stored.items()
-            if sizes.get(digest) == one.size or (digest not in sizes and now - one.written_at < GRACE / 2)
-        }
-        return cls({key: it.digest for key, it in files.items() if it.digest in reusable}, frozenset(reusable), base)
+        best_first = sorted(furthest_first(manifests), key=lambda backup: not backup.was_verified)
+        files: dict[int, StoredFile] = {}
+        reusable = FileListing((digest, file) for digest, file in stored.items() if now - file.written_at < GRACE / 2)
+        for file in files_of(best_first):
+            if files.setdefault(hash((file.name, file.size, file.end)), file) is not file:
+                continue
+            if stored.has(file):
+                reusable[file.digest] = stored[file.digest]
+            else:
+                reusable.pop(file.digest, None)
+        return cls(files, reusable, base)
 
 
 def _send(
@@ -278,17 +288,20 @@ def _send(
     sent: list[int] = []
 
     def stored(path: Path) -> StoredFile:
+        store.advance()
         size, end = path.stat().st_size, digest_end(path)
-        if (digest := known.files.get((path.name, size, end))) is None:
-            digest = store.ensure_file(path, size, known.stored)
+        file = known.files.get(hash(identity := (path.name, size, end)))
+        if file is not None and (file.name, file.size, file.end) == identity and file.digest in known.stored:
+            return file
+        digest = store.ensure_file(path, size, known.stored)
         if digest not in known.stored:
             say("sent", file=path.name, size=size)
             sent.append(size)
         return StoredFile(name=path.name, size=size, digest=digest, end=end)
 
     new = lineage.committed[len(known.base.chunks) :]
-    chunks = [file.path for file in new]
-    files = tuple(map_in_parallel(stored, [*chunks, *([snapshot] if snapshot is not None else [])]))
+    paths = itertools.chain((file.path for file in new), [snapshot] if snapshot is not None else [])
+    files = tuple(map_in_parallel(stored, paths))
     manifest = Manifest(
         backup=order.backup,
         backup_uid=order.backup_uid,
@@ -300,9 +313,9 @@ def _send(
         created_at=clock(),
         tx_id=str(survey.last_signed),
         recovery_count=survey.recovery_count or 0,
-        services=(*known.base.services, *service_chain(new)),
-        chunks=(*known.base.chunks, *files[: len(chunks)]),
-        snapshots=files[len(chunks) :],
+        services=(*known.base.services, *service_chain(new, store.advance)),
+        chunks=(*known.base.chunks, *files[: len(new)]),
+        snapshots=files[len(new) :],
         versions=LedgerVersions.model_validate(order.versions) if order.versions else None,
     )
     return manifest, sum(sent)

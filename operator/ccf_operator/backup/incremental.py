@@ -5,38 +5,51 @@ The base is an earlier, verified backup. Its chunks are not read again, either f
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import hashlib
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from typing import Any
 
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile, digest_end
-from ccf_operator.backup.object_store import StoredObject
+from ccf_operator.backup.stored_files import FileListing
 from ccf_operator.ccf.ledger import checkpoints
-from ccf_operator.ccf.ledger.checkpoints import NOTHING, VerifiedFile, VerifiedLedger
+from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.files import LedgerFile
-from ccf_operator.model.digests import digest
+from ccf_operator.ccf.ledger.verified_files import VerifiedFile, VerifiedFiles
 
 FULL_VERIFICATION_INTERVAL = timedelta(days=1)
 """How often a backup verifies the entire ledger again, because backup storage can also corrupt data."""
+
+
+class _FileCount(VerifiedFiles):
+    """Only counts the files of a survey, because a manifest already lists them."""
+
+    def __getitem__(self, index: Any) -> _FileCount:
+        return _FileCount([], len(range(len(self))[index]))
+
+    def plus(self, file: VerifiedFile) -> _FileCount:
+        return _FileCount([], len(self) + 1)
+
+
+UNVERIFIED = VerifiedLedger(_FileCount([], 0))
 
 
 @dataclass(frozen=True)
 class Base:
     """The verified files of a backup, and the state of the ledger verification after its last chunk."""
 
-    chunks: tuple[StoredFile, ...] = ()
+    chunks: Sequence[StoredFile] = ()
     snapshots: tuple[StoredFile, ...] = ()
     services: tuple[ServiceIdentity, ...] = ()
-    verified: VerifiedLedger = NOTHING
+    verified: VerifiedLedger = UNVERIFIED
 
 
 NO_BASE = Base()
 """The base of a full backup, which reads the ledger from its first entry."""
 
 
-def find_base(
-    trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: Mapping[str, StoredObject], now: datetime
-) -> Base:
+def find_base(trusted: Manifest | None, ledger: Sequence[LedgerFile], stored: FileListing, now: datetime) -> Base:
     """Return the base for an incremental backup, or NO_BASE if a full backup is needed.
 
     `trusted` is the manifest of the earlier backup that the operator chose. That backup is usable only if `ledger`
@@ -55,9 +68,7 @@ def find_base(
     return NO_BASE
 
 
-def with_checkpoint(
-    manifest: Manifest, verified: VerifiedLedger, base: Base, stored: Mapping[str, StoredObject]
-) -> Manifest:
+def with_checkpoint(manifest: Manifest, verified: VerifiedLedger, base: Base, stored: FileListing) -> Manifest:
     """Return the manifest of a verified backup with a checkpoint added, so that the next backup can use it as its base.
 
     The checkpoint is the state of the ledger verification after the last chunk. `stored` must be a listing of the
@@ -69,12 +80,15 @@ def with_checkpoint(
     return manifest.model_copy(update={"checkpoint": checkpoints.dump(last).decode(), "listing": listing})
 
 
-def _digest_listing(manifest: Manifest, stored: Mapping[str, StoredObject]) -> str | None:
+def _digest_listing(manifest: Manifest, stored: FileListing) -> str | None:
     """Return a digest of the sizes and modification times of a backup's files, or None if a file is missing."""
-    if any(file.digest not in stored for file in manifest.files):
-        return None
-    listed = [(stored[file.digest].size, stored[file.digest].written_at.isoformat()) for file in manifest.files]
-    return digest(listed, length=64)
+    digest = hashlib.sha256(b"[")  # The digest is that of a JSON array.
+    for number, file in enumerate(manifest.files):
+        if (listed := stored.get(file.digest)) is None:
+            return None
+        digest.update(f'{", " if number else ""}[{listed.size}, "{listed.written_at.isoformat()}"]'.encode())
+    digest.update(b"]")
+    return digest.hexdigest()
 
 
 def recorded_verification(manifest: Manifest) -> VerifiedLedger:
@@ -82,8 +96,8 @@ def recorded_verification(manifest: Manifest) -> VerifiedLedger:
     try:
         found = checkpoints.load((manifest.checkpoint or "").encode())
     except ValueError:
-        return NOTHING
-    return replace(found, files=tuple(VerifiedFile(one.name, one.size, 0, one.end) for one in manifest.chunks))
+        return UNVERIFIED
+    return replace(found, files=_FileCount([], len(manifest.chunks)))
 
 
 def _begins_with(ledger: Sequence[LedgerFile], chunks: Sequence[StoredFile]) -> bool:
@@ -92,5 +106,5 @@ def _begins_with(ledger: Sequence[LedgerFile], chunks: Sequence[StoredFile]) -> 
     A fork can have the same file names. The last chunk ends with a signature over all earlier entries, so comparing its
     end detects a fork.
     """
-    same_names = [file.path.name for file in ledger[: len(chunks)]] == [chunk.name for chunk in chunks]
+    same_names = sum(file.name == chunk.name for file, chunk in zip(ledger, chunks, strict=False)) == len(chunks)
     return same_names and digest_end(ledger[len(chunks) - 1].path) == chunks[-1].end

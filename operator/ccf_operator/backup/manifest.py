@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC
+from io import BytesIO
+from itertools import chain
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -22,12 +24,15 @@ from pydantic_core import from_json
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, ledger_file
+from ccf_operator.backup.chunk_lists import ChunkList, Digest, Files, blocks_of, join, split
+from ccf_operator.backup.stored_files import StoredFile as StoredFile
 from ccf_operator.inputs.limits import LimitExceeded, check_json
 from ccf_operator.model import stored_formats
 from ccf_operator.model.txid import TxID
 
 _VERSION = stored_formats.BACKUP_MANIFEST.version
+
+_OUTLINED_CHUNKS = 256
 
 _END = 1 << 16
 """The number of final bytes that identify a chunk. A chunk ends with a signature over all earlier entries."""
@@ -44,36 +49,12 @@ class NotAManifest(BadManifest):
     """The object is certainly not a manifest, not even a damaged one. It belongs to another tool."""
 
 
-def _plain_name(name: str) -> str:
-    """Return `name` if it is the plain file name of a committed ledger file or a complete snapshot.
-
-    Raises ValueError for any other name, such as a path, because a restore creates a file with this name.
-    """
-    path = Path(name)
-    file = ledger_file(path)
-    if path.name != name or not ((file is not None and file.settled) or SNAPSHOT_NAME.fullmatch(name)):
-        raise ValueError(f"{name!r} is not the name of a committed ledger file or a snapshot")
-    return name
-
-
 def _tx_id(value: object) -> TxID:
     return TxID.parse(str(value))
 
 
 class _Model(ApiModel):
     model_config = ConfigDict(frozen=True)
-
-
-Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
-
-
-class StoredFile(_Model):
-    """A file of a backup. `end` is the digest of its last bytes. The name, size and `end` identify a chunk."""
-
-    name: Annotated[str, AfterValidator(_plain_name)]
-    size: int = Field(ge=0)
-    digest: Digest
-    end: Digest
 
 
 def digest_end(path: Path) -> str:
@@ -131,8 +112,9 @@ class Manifest(_Model):
     services: Annotated[tuple[ServiceIdentity, ...], FailFast(), AfterValidator(distinct_services)] = Field(
         min_length=1
     )
-    chunks: Annotated[tuple[StoredFile, ...], FailFast()] = Field(min_length=1)
-    snapshots: Annotated[tuple[StoredFile, ...], FailFast()] = ()
+    chunks: Files = Field(min_length=1)
+    """In a large manifest that `load` returns, a ChunkList takes the place of the tuple."""
+    snapshots: Files = ()
     versions: LedgerVersions | None = None
     checkpoint: str | None = None
     listing: Digest | None = None
@@ -148,15 +130,32 @@ class Manifest(_Model):
         return self.checkpoint is not None
 
 
+def files_of(manifests: Iterable[Manifest]) -> Iterator[StoredFile]:
+    """Yield the files of these backups in order, without most of the repeats."""
+    blocks = (block for manifest in manifests for block in (*blocks_of(manifest.chunks), manifest.snapshots))
+    return chain.from_iterable({id(block): block for block in blocks}.values())
+
+
+def outline(manifest: Manifest) -> tuple[bytes, Sequence[StoredFile]]:
+    """Return the outline and the leading chunks of a manifest (see `chunk_lists`)."""
+    changes = {"created_at": manifest.created_at.astimezone(UTC), "chunks": manifest.chunks[-_OUTLINED_CHUNKS:]}
+    text = manifest.model_copy(update=changes).model_dump_json(by_alias=True, exclude_none=True, indent=1)
+    return text.encode(), manifest.chunks[:-_OUTLINED_CHUNKS]
+
+
 def dump(manifest: Manifest) -> bytes:
     """Serialize the manifest for storage."""
-    utc = manifest.model_copy(update={"created_at": manifest.created_at.astimezone(UTC)})
-    return utc.model_dump_json(by_alias=True, exclude_none=True, indent=1).encode()
+    content = BytesIO()  # `bytes.join` would hold the text twice.
+    content.writelines(join(*outline(manifest)))
+    return content.getvalue()
 
 
 def digest_manifest(manifest: Manifest) -> str:
     """Return the SHA-256 of the serialized manifest, in hexadecimal."""
-    return hashlib.sha256(dump(manifest)).hexdigest()
+    digest = hashlib.sha256()
+    for piece in join(*outline(manifest)):
+        digest.update(piece)
+    return digest.hexdigest()
 
 
 def _fields(content: bytes) -> dict[str, Any]:
@@ -179,18 +178,22 @@ def _fields(content: bytes) -> dict[str, Any]:
     return fields
 
 
-def load(content: bytes, source: str = "the manifest") -> Manifest:
-    """Parse a manifest that `dump` wrote.
+def load(
+    content: bytes | Iterable[bytes], source: str = "the manifest", leading: Sequence[StoredFile] = ()
+) -> Manifest:
+    """Parse a manifest that `dump` wrote, in pieces if it can be large, or an outline with its `leading` chunks.
 
     Raises NewerFormat if a later release wrote the manifest, and BadManifest if it is invalid. `source` is the name
     that the NewerFormat message uses for the manifest.
     """
-    fields = _fields(content)
-    stored_formats.BACKUP_MANIFEST.check(fields.get("version"), source)
     try:
+        if not isinstance(content, bytes):
+            content, leading = split(content)
+        fields = _fields(content)
+        stored_formats.BACKUP_MANIFEST.check(fields.get("version"), source)
         found = Manifest.model_validate(fields)
     except ValidationError as error:
         first = error.errors()[0]
         field = ".".join(map(str, first["loc"]))
         raise BadManifest(f"{field}: {first['msg']}" if field else first["msg"]) from error
-    return found
+    return found.model_copy(update={"chunks": ChunkList((*blocks_of(leading), found.chunks))}) if leading else found

@@ -13,15 +13,15 @@ import threading
 import time
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
 from datetime import datetime
 from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ccf_operator.backup.manifest import BadManifest, Manifest, digest_manifest, dump, load
-from ccf_operator.backup.store_client import PART, StoreClient, Version, read_pieces
+from ccf_operator.backup.store_client import PART, StoreClient, Version, read_document, read_pieces
 from ccf_operator.backup.store_errors import Archived, Locked, StoreFailed, translate_errors
+from ccf_operator.backup.stored_files import FileListing, StoredObject
 from ccf_operator.inputs.limits import BACKUP_MANIFEST
 from ccf_operator.stage.durable_files import write_pieces
 
@@ -46,14 +46,6 @@ def backup_named_by(key: str) -> str | None:
 
 class Corrupted(Exception):
     """The content of a file does not match its digest."""
-
-
-@dataclass(frozen=True)
-class StoredObject:
-    """The size in bytes and the modification time of a file in backup storage."""
-
-    size: int
-    written_at: datetime
 
 
 class RateLimit:
@@ -90,22 +82,30 @@ class BackupStore:
         advance: Callable[[], None] = lambda: None,
     ) -> None:
         self.client = store if isinstance(store, StoreClient) else StoreClient(store)
-        self._rate_limit, self._advance = rate_limit or RateLimit(None), advance
+        self._rate_limit = rate_limit or RateLimit(None)
+        self.advance = advance
         self._large = threading.Lock()
 
-    def files(self) -> dict[str, StoredObject]:
+    def files(self) -> FileListing:
         """Return the stored chunks and snapshots by digest. Other objects in their directory are ignored."""
-        return {key: one for key, one in self.objects(FILES).items() if _DIGEST.fullmatch(key)}
+        return FileListing((key, stored) for key, stored in self.each_object(FILES) if _DIGEST.fullmatch(key))
 
     def objects(self, directory: str) -> dict[str, StoredObject]:
         """Return every object below a directory, by its path relative to that directory."""
-        listed = ((str(one["path"]).partition(f"{directory}/")[2], one) for one in self._list(directory))
-        return {key: StoredObject(one["size"], one["last_modified"]) for key, one in listed if key}
+        return dict(self.each_object(directory))
+
+    def each_object(self, directory: str) -> Iterator[tuple[str, StoredObject]]:
+        """Like `objects`, for a directory that can be large. An object can appear twice."""
+        for page in self.client.pages(directory):
+            self.advance()
+            for listed in page:
+                if key := listed["path"].partition(f"{directory}/")[2]:
+                    yield key, StoredObject(listed["size"], listed["last_modified"])
 
     def directories(self, path: str) -> list[str]:
         """Return the names of the directories in the directory `path`, which is empty for the location itself."""
         found = self.client.directories(path)
-        self._advance()
+        self.advance()
         return sorted(one.rstrip("/").rpartition("/")[2] for one in found)
 
     def manifest_names(self) -> list[str]:
@@ -119,7 +119,7 @@ class BackupStore:
     def earlier_versions(self, start: str) -> list[Version]:
         """Return the hidden versions of the objects whose paths begin with `start`, newest first for each object."""
         found = self.client.earlier_versions(start)
-        self._advance()
+        self.advance()
         return found
 
     def manifest(self, name: str, version: str | None = None) -> Manifest:
@@ -165,7 +165,7 @@ class BackupStore:
             return
         with self._large, self._unless_stored(digest):  # Upload one large file at a time to limit memory use.
             self.client.put_parts(f"{FILES}/{digest}", lambda: self._throttled(_pieces(source, digest)))
-        self._advance()
+        self.advance()
 
     def replace_file(self, source: Path, digest: str, size: int) -> None:
         """Like `add_file`, for an object that may be archived. Raises Archived if the new one is archived too."""
@@ -184,7 +184,7 @@ class BackupStore:
         self.throttle(len(content))
         with self._unless_stored(digest):
             self.client.put(f"{FILES}/{digest}", content)
-        self._advance()
+        self.advance()
 
     @contextmanager
     def _unless_stored(self, digest: str) -> Iterator[None]:
@@ -205,13 +205,13 @@ class BackupStore:
         with translate_errors(f"file {digest}"):
             for piece in read_pieces(self.client.get(f"{FILES}/{digest}", f"file {digest}"), _DOWNLOAD_PIECE):
                 read.update(piece)
-                self._advance()
+                self.advance()
         return read.hexdigest() == digest
 
     def probe_file(self, digest: str) -> None:
         """Check that a file can be read, without downloading it. Raises FileNotFoundError or Archived."""
         self.client.probe(f"{FILES}/{digest}")
-        self._advance()
+        self.advance()
 
     def read_file(self, digest: str, target: Path, version: str | None = None) -> None:
         """Download a file to `target`, which only its owner can access. The caller must sync the directory.
@@ -223,7 +223,7 @@ class BackupStore:
         def received() -> Iterator[Buffer]:
             for piece in read_pieces(stored, _DOWNLOAD_PIECE):
                 read.update(piece)
-                self._advance()
+                self.advance()
                 yield piece
 
         with translate_errors(f"file {digest}"):
@@ -240,7 +240,7 @@ class BackupStore:
         """
         for offset in range(0, size, PIECE):
             self._rate_limit.wait_for(min(PIECE, size - offset))
-            self._advance()
+            self.advance()
 
     def remove_manifest(self, name: str) -> None:
         """Delete a backup's manifest and keep its files."""
@@ -275,7 +275,7 @@ class BackupStore:
         self._remove(f"{FILES}/{digest}")
 
     def _remove(self, path: str) -> None:
-        self._advance()  # Refused deletions also count, because many objects can be locked.
+        self.advance()  # Refused deletions also count, because many objects can be locked.
         self.client.delete(path)
 
     def _manifests_in(self, directory: str) -> dict[str, datetime]:
@@ -283,23 +283,17 @@ class BackupStore:
 
     def _read(self, directory: str, name: str, version: str | None = None) -> Manifest:
         stored = self.client.get(f"{directory}/{name}.json", f"backup {name}", version)
-        with translate_errors(f"backup {name}"):
-            if stored.meta["size"] > BACKUP_MANIFEST.maximum:  # the library reads no more than this size
-                raise BadManifest(str(BACKUP_MANIFEST.exceeded(f"the manifest of backup {name}")))
-            content = bytes(stored.bytes())
-        self._advance()
+        if stored.meta["size"] > BACKUP_MANIFEST.maximum:  # the library reads no more than this size
+            raise BadManifest(str(BACKUP_MANIFEST.exceeded(f"the manifest of backup {name}")))
+        self.advance()
         try:
-            found = load(content, f"backup {name}")
+            with translate_errors(f"backup {name}"):
+                found = load(read_document(stored), f"backup {name}")
         except BadManifest as error:
             raise type(error)(f"The manifest of backup {name} is not valid: {error}") from error
         if found.backup != name:
             raise BadManifest(f"The manifest of backup {name} belongs to backup {found.backup[:100]!r}.")
         return found
-
-    def _list(self, directory: str) -> Iterator[Any]:
-        for page in self.client.pages(directory):
-            self._advance()
-            yield from page
 
     def _throttled(self, pieces: Iterator[bytes]) -> Iterator[bytes]:
         for piece in pieces:

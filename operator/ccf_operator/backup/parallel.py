@@ -23,23 +23,29 @@ def map_in_parallel(transfer: Callable[[Item], Result], files: Iterable[Item]) -
 
 def map_ahead(transfer: Callable[[Item], Result], items: Iterable[Item], window: int) -> Iterator[Result]:
     """Like `map`, with up to `window` results in progress or in memory."""
-    with ThreadPoolExecutor(window, thread_name_prefix="transfer") as pool:
-        started: deque[Future[Result]] = deque()
-        for item in items:
-            started.append(pool.submit(transfer, item))
-            if len(started) == window:
-                yield started.popleft().result()
-        yield from (future.result() for future in started)
+    with transfers(transfer, items, window, window) as futures:
+        yield from (future.result() for future in futures)
 
 
 @contextmanager
-def transfers(transfer: Callable[[Item], Result], files: Iterable[Item]) -> Iterator[list[Future[Result]]]:
-    """Yield a future for each transfer, so that the caller can use the first files while the others are in progress.
+def transfers(
+    transfer: Callable[[Item], Result], files: Iterable[Item], threads: int = MAX_TRANSFERS, window: int = 256
+) -> Iterator[Iterator[Future[Result]]]:
+    """Yield a future for each transfer, so that the caller can use a file while the next `window` are in progress.
 
     No transfer starts after the context exits.
     """
-    pool = ThreadPoolExecutor(MAX_TRANSFERS, thread_name_prefix="transfer")
+    pool = ThreadPoolExecutor(threads, thread_name_prefix="transfer")
+
+    def start() -> Iterator[Future[Result]]:
+        started: deque[Future[Result]] = deque()
+        for file in files:
+            started.append(pool.submit(transfer, file))
+            if len(started) == window:
+                yield started.popleft()
+        yield from started
+
     try:
-        yield [pool.submit(transfer, file) for file in files]
+        yield start()
     finally:
         pool.shutdown(cancel_futures=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -14,6 +14,7 @@ from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import EXPIRED, FILES, MANIFESTS, BackupStore
 from ccf_operator.backup.retention import GRACE, expired, grace_reference, unreferenced
 from ccf_operator.backup.store_errors import Locked, StoreFailed
+from ccf_operator.backup.stored_files import FileListing
 from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.contract.backup_order import CopyOrder
 from ccf_operator.contract.backup_report import MAX_REMOVED
@@ -74,7 +75,7 @@ def apply_retention(order: CopyOrder, store: BackupStore, catalog: Catalog, newe
                 store.restart_grace(one)
             if len(pruned.removed) == MAX_REMOVED:
                 break
-        _delete_unneeded(store, grace_reference(newest, stored.written_at), pruned)
+        _delete_unneeded(store, store.files(), grace_reference(newest, stored.written_at), pruned)
     except (StoreFailed, OSError) as error:  # The new backup is still complete.
         pruned.failed(error)
     return pruned
@@ -85,20 +86,19 @@ def delete_unneeded_files(store: BackupStore) -> str | None:
     pruned = Pruned()
     try:
         # Only the storage's own clock is comparable with its times for other objects.
-        if written := [one.written_at for one in store.files().values()]:
-            _delete_unneeded(store, max(written), pruned)
+        if stored := store.files():
+            _delete_unneeded(store, stored, max(file.written_at for file in stored.values()), pruned)
     except (StoreFailed, OSError) as error:
         pruned.failed(error)
     return pruned.problem
 
 
-def _delete_unneeded(store: BackupStore, now: datetime, pruned: Pruned) -> None:
+def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pruned: Pruned) -> None:
     """Delete the files that no backup has needed for the period `GRACE`, and the manifests that expired before it.
 
     The order of the reads matters. A concurrent pod uploads files before their manifest, and writes an expired manifest
     before it deletes the original. The files of an archive stay.
     """
-    written = {digest: one.written_at for digest, one in store.files().items()}
     current = read_catalog(store)
     expired_objects = store.objects(EXPIRED)
     recent_keys = {key for key, one in expired_objects.items() if now - one.written_at <= GRACE}
@@ -106,8 +106,8 @@ def _delete_unneeded(store: BackupStore, now: datetime, pruned: Pruned) -> None:
     if unreadable := (*current.unreadable, *recent.unreadable):
         why = f"The retention policy deletes no ledger files until you repair or delete {unreadable[0].key}."
         pruned.problem = pruned.problem or why
-    elif unused := unreferenced(written, [*current.backups, *recent.backups], now):
-        for digest in _without_archived(store, unused, pruned):
+    elif unused := unreferenced(stored, [*current.backups, *recent.backups], now):
+        for digest in _without_archived(store, unused, now, pruned):
             with pruned.attempt():
                 store.remove_file(digest)
     # An object that cannot be read stays, because it may belong to another tool.
@@ -116,13 +116,13 @@ def _delete_unneeded(store: BackupStore, now: datetime, pruned: Pruned) -> None:
             store.forget_expired(one.backup)
 
 
-def _without_archived(store: BackupStore, digests: list[str], pruned: Pruned) -> list[str]:
+def _without_archived(store: BackupStore, unused: FileListing, now: datetime, pruned: Pruned) -> Iterable[str]:
     try:
-        needed = ArchiveLog(store).needed_files()
+        return unreferenced(unused, ArchiveLog(store).needed_indexes(), now)
     except (StoreFailed, ValueError) as error:
-        if isinstance(error, StoreFailed) and error.is_refusal and MARKER not in store.objects(FILES):
-            return digests
+        is_denied = isinstance(error, StoreFailed) and error.is_refusal
+        if is_denied and all(key != MARKER for key, _ in store.each_object(FILES)):
+            return unused
         why = f"The retention policy deletes no ledger files while it cannot read the archive. {error}"
         pruned.problem = pruned.problem or why
         return []
-    return [one for one in digests if one not in needed]

@@ -6,15 +6,14 @@ Backups share files, so without this repair every later backup would also be unu
 from __future__ import annotations
 
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from ccf_operator.backup.manifest import StoredFile
-from ccf_operator.backup.object_store import BackupStore, Corrupted, StoredObject
+from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.store_errors import Archived
-from ccf_operator.ccf.ledger.lineage import read_lineage
-from ccf_operator.ccf.ledger.snapshots import complete_snapshots
+from ccf_operator.backup.stored_files import FileListing
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
 from ccf_operator.stage.surveying import Say
@@ -30,9 +29,7 @@ class Repairs:
 
     def __init__(self, volume: Path, generation: int, store: BackupStore, say: Say) -> None:
         lineage = recorded_lineage(volume, generation)
-        ledger = read_lineage(ledger_directories(volume, lineage)).committed
-        snapshots = complete_snapshots(snapshot_directories(volume, lineage))
-        self._sources = {path.name: path for path in (*(one.path for one in ledger), *(one.path for one in snapshots))}
+        self._directories = [*ledger_directories(volume, lineage), *snapshot_directories(volume, lineage)]
         self._store, self._say = store, say
         self._sizes: list[int] = []
 
@@ -50,7 +47,7 @@ class Repairs:
             self.upload(file, str(error))
             self._store.read_file(file.digest, target)
 
-    def replace_archived(self, files: Sequence[StoredFile], stored: Mapping[str, StoredObject]) -> None:
+    def replace_archived(self, files: Sequence[StoredFile], stored: FileListing) -> None:
         """Repair the archived files among `files`, which the backup does not download. `stored` is an earlier listing.
 
         A listing does not show that an object is archived. Lifecycle rules archive the oldest objects first, so this
@@ -58,10 +55,10 @@ class Repairs:
         """
         reused = sorted((one for one in files if one.digest in stored), key=lambda one: stored[one.digest].written_at)
         sample = {*reused[:SAMPLE], *[one for one in reused if one.size >= _MIN_ARCHIVED_SIZE][:SAMPLE]}
-        others = {one for one in reused if one not in sample}
-        sample.update(random.sample(list(others), min(len(others), 3 * SAMPLE - len(sample))))
+        others = [file for file in reused if file not in sample]
+        sample.update(random.sample(others, min(len(others), 3 * SAMPLE - len(sample))))
         if any(map_in_parallel(self._replace_if_unreadable, sample)):
-            map_in_parallel(self._replace_if_unreadable, others - sample)
+            map_in_parallel(self._replace_if_unreadable, (file for file in others if file not in sample))
 
     def _replace_if_unreadable(self, file: StoredFile) -> bool:
         try:
@@ -74,7 +71,7 @@ class Repairs:
     def upload(self, file: StoredFile, why: str) -> None:
         """Replace a stored file. Raises FileNotFoundError if the volume lacks it."""
         self._say("uploading file again", file=file.name, why=why)
-        if file.name not in self._sources:
+        if not (sources := [path for directory in self._directories if (path := directory / file.name).is_file()]):
             raise FileNotFoundError(f"File {file.name} is no longer on the volume.")
-        self._store.replace_file(self._sources[file.name], file.digest, file.size)
+        self._store.replace_file(sources[-1], file.digest, file.size)
         self._sizes.append(file.size)

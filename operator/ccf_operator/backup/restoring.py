@@ -18,7 +18,7 @@ from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_messages import choice_required, default_warning, deleted_backups, foreign_warning
 from ccf_operator.backup.catalog_reading import read_catalog
 from ccf_operator.backup.earlier_versions import EarlierVersions
-from ccf_operator.backup.manifest import Manifest
+from ccf_operator.backup.manifest import Manifest, StoredFile
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import (
@@ -80,7 +80,7 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     shutil.rmtree(unfinished, ignore_errors=True)
     for directory in (unfinished, unfinished / LEDGER, unfinished / SNAPSHOTS):
         make_directory(directory)
-    survey = _fetch_and_verify(versions, manifest, unfinished, say)
+    survey = _fetch_and_verify(store, manifest, unfinished, say)
     publish_generation(volume, _generation_manifest(order, manifest, warning))
     with suppress(OSError):  # Without this checkpoint, the recovery only takes longer.
         write_verified(volume / VERIFIED, survey.verified)
@@ -174,22 +174,23 @@ def _list_names(names: Iterable[str]) -> str:
     return ", ".join(sorted(names)[-5:]) or "none"
 
 
-def _fetch_and_verify(versions: EarlierVersions, manifest: Manifest, into: Path, say: Say) -> Survey:
+def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: Say) -> Survey:
     """Download a backup's files to the directory `into`, verify them, and return the result of the verification.
 
     Each ledger chunk is verified while the next ones download. Raises NotRestored, Corrupted, StoreFailed or OSError.
     """
-    chunks, began = chunk_files(manifest, into / LEDGER), time.time()
-    snapshots = [into / SNAPSHOTS / one.name for one in manifest.snapshots]
-    files = dict(zip((*(chunk.path for chunk in chunks), *snapshots), manifest.files, strict=True))
+    began = time.time()
+    chunks = tuple(chunk_files(manifest.chunks, into / LEDGER))
+    snapshots = {file: into / SNAPSHOTS / file.name for file in manifest.snapshots}
 
-    def fetch(target: Path) -> None:
-        say("fetching", file=target.name, size=files[target].size)
-        versions.read_file(files[target].digest, target)
+    def fetch(file: StoredFile) -> None:
+        say("fetching", file=file.name, size=file.size)
+        EarlierVersions(store, say).read_file(file.digest, snapshots.get(file, into / LEDGER / file.name))
 
-    survey = survey_while_fetching(chunks, files, fetch, say)
-    problem = contradiction(manifest, survey, service_chain(chunks)) if survey.sound else " ".join(survey.problems)
-    if problem := problem or unproven_snapshot(snapshots, survey):
+    survey = survey_while_fetching(chunks, manifest.files, fetch, say)
+    services = service_chain(chunks if survey.sound else (), store.advance)
+    problem = contradiction(manifest, survey, services) if survey.sound else " ".join(survey.problems)
+    if problem := problem or unproven_snapshot(snapshots.values(), survey):
         raise NotRestored(f"Backup {manifest.backup} is damaged. {problem}")
     sync_directory(into / LEDGER)
     sync_directory(into / SNAPSHOTS)

@@ -6,12 +6,13 @@ grace period, and each time is checked against a second source.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import groupby
 
 from ccf_operator.backup.catalog import Position, furthest_first
-from ccf_operator.backup.manifest import Manifest
+from ccf_operator.backup.manifest import Manifest, files_of
+from ccf_operator.backup.stored_files import FileListing
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.model.backup_names import scheduled_time
 
@@ -86,10 +87,9 @@ def grace_reference(newest: Manifest, stored_at: datetime) -> datetime:
     return min(stored_at, scheduled_time(newest.schedule or "", newest.backup) or stored_at)
 
 
-def unreferenced(written: Mapping[str, datetime], manifests: Collection[Manifest], now: datetime) -> list[str]:
-    """Return the digests of the stored files that no manifest references and that are older than the grace period.
-
-    `written` has the modification time of each file. `manifests` must include every manifest at the location.
-    """
-    needed = {file.digest for manifest in manifests for file in manifest.files}
-    return sorted(digest for digest, at in written.items() if digest not in needed and now - at > GRACE)
+def unreferenced(stored: FileListing, manifests: Iterable[Manifest], now: datetime) -> FileListing:
+    """Return the stored files that none of the manifests references and that are older than the grace period."""
+    unused = FileListing((digest, file) for digest, file in stored.items() if now - file.written_at > GRACE)
+    for file in files_of(manifests) if unused else ():
+        unused.pop(file.digest, None)
+    return unused

@@ -47,7 +47,7 @@ def search(location: Location, mounted: Path, own_networks: Container[str]) -> t
         result = SearchResult.OWN if head.ownership.owner.uid in own_networks else SearchResult.FOUND
         return result, f"{where} has an archive up to TxID {head.tx_id}."
     for directory in directories:
-        if store.objects(directory) or versions.exist_in(directory):
+        if any(store.each_object(directory)) or versions.exist_in(directory):
             return SearchResult.FAILED, f"{where} has no backup, but has current or deleted objects in {directory}/."
     below, incomplete = find_prefixes(store)
     if below or incomplete:

@@ -9,6 +9,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
+from io import BytesIO
 from typing import TYPE_CHECKING, Protocol, TypedDict
 
 import obstore
@@ -16,6 +17,7 @@ from obstore.exceptions import AlreadyExistsError, GenericError
 
 from ccf_operator.backup.store_errors import Interrupted, StoreFailed, UnlistableObject, error_code, translate_errors
 from ccf_operator.contract.backup_report import Failure
+from ccf_operator.inputs.limits import MIB
 
 if TYPE_CHECKING:
     from obstore import GetOptions, GetResult
@@ -107,6 +109,11 @@ def read_pieces(stored: GetResult, size: int) -> Iterator[Buffer]:
             yield piece
 
 
+def read_document(stored: GetResult) -> Iterator[bytes]:
+    """Return the content of a manifest or a record. Every piece except the last has at least 1 MiB."""
+    return map(bytes, stored.stream(min_chunk_size=MIB) if stored.meta["size"] > MIB else [stored.bytes()])
+
+
 class StoreClient:
     """The objects under one prefix. Every method raises StoreFailed if a request fails. This class is thread-safe.
 
@@ -131,13 +138,17 @@ class StoreClient:
         self.reconnect: Callable[[], StoreClient | None] = lambda: None
         """Returns a new client if the settings have changed. This client then uses its connections."""
 
+    def renew(self, renewed: StoreClient) -> None:
+        """Use the connections and the settings of a new client for the same location."""
+        self._store = renewed._store
+        self._uploaders = renewed._uploaders
+        self._create_only = renewed._create_only
+        self._list_objects = renewed._list_objects
+        self.earlier_versions = renewed.earlier_versions
+
     def _current_store(self) -> AnyStore:
         if (renewed := self.reconnect()) is not None:
-            self._store = renewed._store
-            self._uploaders = renewed._uploaders
-            self._create_only = renewed._create_only
-            self._list_objects = renewed._list_objects
-            self.earlier_versions = renewed.earlier_versions
+            self.renew(renewed)
         return self._store
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[Sequence[Listed]]:
@@ -176,7 +187,7 @@ class StoreClient:
                 return bytes(self._get(path, {"range": (0, size)}).bytes())
             except GenericError as error:
                 # The server ignores ranges, or the object is empty.
-                if not re.search("non-partial response|status code: 416|Invalid range|Wanted range", str(error)):
+                if not re.search("non-partial response|code: 416|(Invalid|Wanted|Requested) range", str(error)):
                     raise
         return b""
 
@@ -256,8 +267,9 @@ class StoreClient:
         except FileNotFoundError:
             why = f"The storage reported a conflict for {path}, but the object does not exist."
             raise StoreFailed(Failure.STORE_FAILING, why) from None
+        read = BytesIO(content).read
         with translate_errors(path):
-            return stored.meta["size"] == len(content) and bytes(stored.bytes()) == content
+            return stored.meta["size"] == len(content) and all(read(len(it)) == it for it in read_document(stored))
 
     def delete(self, path: str) -> None:
         """Delete an object if it exists."""

@@ -5,8 +5,12 @@ Only a few chunks are on disk at a time, regardless of the size of the ledger.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import Future
 from dataclasses import replace
+from functools import partial
+from itertools import chain
 from pathlib import Path
 
 from ccf_operator.backup.incremental import NO_BASE, Base
@@ -22,7 +26,7 @@ from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel, transfers
 from ccf_operator.ccf.ledger.checkpoints import NOTHING, VerifiedLedger
 from ccf_operator.ccf.ledger.entries import Entry, read_entries
-from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
+from ccf_operator.ccf.ledger.files import LedgerFile, named_file
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.public_tables import SERVICE_TABLE, PublicState
 from ccf_operator.ccf.ledger.snapshots import is_proven, snapshot_file
@@ -39,6 +43,7 @@ from ccf_operator.stage.volume_check import check_volume
 Fetch = Callable[[StoredFile, Path], None]
 """Downloads a file of a backup to a new path. Raises Corrupted, FileNotFoundError or StoreFailed."""
 
+_BATCH_FILES = 64
 BATCH_BYTES = 64 << 20
 """How many bytes of chunks are downloaded before they are verified."""
 
@@ -83,7 +88,7 @@ def verify_volume(volume: Path, generation: int | None, say: Say) -> BackupRepor
         recovery_count=survey.recovery_count or 0,
         service_key=survey.service_key,
         first_service_key=survey.first_service_key,
-        bytes=sum(file.path.stat().st_size for file in (*lineage.committed, *lineage.tail)),
+        bytes=sum(file.stat().st_size for file in (*lineage.committed, *lineage.tail)),
         verified=True,
     )
 
@@ -130,20 +135,19 @@ def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: 
             raise BackupDamaged(f"File {file.name} is missing or damaged: {error}") from error
 
     _raise_if_damaged(broken_chain(manifest))
-    files, services, read = chunk_files(manifest, scratch), list(base.services), len(base.chunks)
-    survey = survey_lineage(Lineage(files[:read], ()), verified=base.verified)
+    services = list(base.services)
+    survey = survey_lineage(Lineage((), ()), verified=base.verified)
     try:
-        for batch in _batches(manifest.chunks[read:]):
+        for batch in _batches(manifest.chunks[len(base.chunks) :]):
             map_in_parallel(fetch_named, batch)
-            read += len(batch)
-            survey = survey_lineage(Lineage(files[:read], ()), verified=survey.verified)
+            files = tuple(chunk_files(batch, scratch))
+            survey = survey_lineage(Lineage(files, ()), verified=survey.verified)
             if not survey.sound:
                 raise BackupDamaged(" ".join(survey.problems))
-            say("verified", backup=manifest.backup, chunks=read, of=len(files))
-            services += service_chain(files[read - len(batch) : read])
-            for path in {*fetched} - {file.path for file in files[survey.verified.skipped : read]}:
-                path.unlink()
-                fetched.remove(path)
+            say("verified", backup=manifest.backup, chunks=survey.verified.skipped, of=len(manifest.chunks))
+            services += service_chain(files)
+            while fetched:
+                fetched.pop().unlink()
         _raise_if_damaged(contradiction(manifest, survey, services))
         snapshots = [one for one in manifest.snapshots if one not in base.snapshots]
         map_in_parallel(fetch_named, snapshots)
@@ -156,24 +160,27 @@ def read_back(fetch: Fetch, manifest: Manifest, base: Base, scratch: Path, say: 
 
 def survey_while_fetching(
     chunks: Sequence[LedgerFile],
-    missing: Collection[Path],
-    fetch: Callable[[Path], None],
+    missing: Sequence[StoredFile],
+    fetch: Callable[[StoredFile], None],
     say: Say,
     verified: VerifiedLedger = NOTHING,
 ) -> Survey:
-    """Fetch the missing files, and verify each chunk while the next ones download. Raises the errors of `fetch`."""
+    """Fetch the missing files in order, and verify each chunk while the next download. Raises what `fetch` does."""
     with transfers(fetch, missing) as futures:
-        fetched = dict(zip(missing, futures, strict=True))
+        pending = deque(missing)
+        awaited: list[Future[None]] = []
 
         def await_chunk(chunk: LedgerFile, offset: int) -> None:
             if offset == 0:
-                if chunk.path in fetched:
-                    fetched[chunk.path].result()
-                say("surveying", file=chunk.path.name)
+                if pending and pending[0].name == chunk.name:
+                    pending.popleft()
+                    awaited[:] = [next(futures)]
+                    awaited[0].result()
+                say("surveying", file=chunk.name)
 
         survey = survey_lineage(Lineage(tuple(chunks), ()), await_chunk, verified)
-        for one in futures:  # Raise download errors first, or a full disk would be reported as ledger damage.
-            one.result()
+        for future in chain(awaited, futures):  # Raise these errors first, or a full disk would count as damage.
+            future.result()
     return survey
 
 
@@ -182,9 +189,9 @@ def _raise_if_damaged(problem: str | None) -> None:
         raise BackupDamaged(problem)
 
 
-def chunk_files(manifest: Manifest, directory: Path) -> tuple[LedgerFile, ...]:
+def chunk_files(chunks: Iterable[StoredFile], directory: Path) -> Iterator[LedgerFile]:
     """Return the chunks of a backup with the paths that they have after a download to `directory`."""
-    return tuple(file for chunk in manifest.chunks if (file := ledger_file(directory / chunk.name)) is not None)
+    return filter(None, (named_file(directory, chunk.name) for chunk in chunks))
 
 
 def broken_chain(manifest: Manifest) -> str | None:
@@ -192,15 +199,18 @@ def broken_chain(manifest: Manifest) -> str | None:
 
     Verification reads only the contiguous chunks, so it would not notice damage in any other chunk.
     """
-    named = [file.path.name for file in chain(chunk_files(manifest, Path()))]
-    is_contiguous = named == [chunk.name for chunk in manifest.chunks]
-    return None if is_contiguous else "The manifest does not list one contiguous ledger from the first entry."
+    end = 0
+    for file in map(partial(named_file, Path()), (chunk.name for chunk in manifest.chunks)):
+        if file is None or file.first != end + 1 or file.last is None:
+            return "The manifest does not list one contiguous ledger from the first entry."
+        end = file.last
+    return None
 
 
 def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:
     batch: list[StoredFile] = []
     for chunk in chunks:
-        if batch and sum(one.size for one in batch) + chunk.size > BATCH_BYTES:
+        if batch and (len(batch) == _BATCH_FILES or sum(file.size for file in batch) + chunk.size > BATCH_BYTES):
             yield batch
             batch = []
         batch.append(chunk)
@@ -208,15 +218,18 @@ def _batches(chunks: tuple[StoredFile, ...]) -> Iterator[list[StoredFile]]:
         yield batch
 
 
-def service_chain(chunks: Sequence[LedgerFile]) -> tuple[ServiceIdentity, ...]:
+def service_chain(
+    chunks: Iterable[LedgerFile], advance: Callable[[], None] = lambda: None
+) -> tuple[ServiceIdentity, ...]:
     """Return the services that wrote these chunks. The transaction that creates a service always starts a chunk.
 
     A service can appear more than once (see `distinct_services`). Raises OSError.
     """
     found: list[ServiceIdentity] = []
     for chunk in chunks:
+        advance()
         with chunk.path.open("rb") as reading:
-            first = next(read_entries(reading, chunk.path.stat().st_size, (SERVICE_TABLE,), chunk.first, 0), None)
+            first = next(read_entries(reading, chunk.stat().st_size, (SERVICE_TABLE,), chunk.first, 0), None)
         if not isinstance(first, Entry) or SERVICE_TABLE not in first.tables:
             continue
         state = PublicState()

@@ -157,10 +157,8 @@ class ArchiveReport(ApiModel):
     tx_id: RecordedTxID | None = None
     recovery_count: int | None = None
     archived_at: datetime | None = None
-    served_at: datetime | None = None
-    """When the owner last confirmed that its service has a quorum. Release 0.3.0 confirms nothing."""
     is_copy: bool | None = None
-    """Whether that confirmation was written for another bucket or prefix."""
+    """Whether the owner's heartbeat was written for another bucket or prefix."""
     silent_since: datetime | None = None
     """When the owner last showed that it archives here, if that is too long ago."""
     standbys: Standbys | None = None

@@ -207,6 +207,7 @@ def test_slow_verification_does_not_start_again_while_the_newest_record_awaits_i
 
 
 def test_repair_does_not_list_the_deleted_records(rig, monkeypatch):
+    monkeypatch.setattr(rig.archiver.log, "compact", lambda: None)
     flip_bit(stored(rig, "segment"), 100)
     rig.step(AUDIT_INTERVAL)
     monkeypatch.setattr(rig.client, "pages", pages := Mock(wraps=rig.client.pages))

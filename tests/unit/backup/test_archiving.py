@@ -22,6 +22,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.archive import Result
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.txid import TxID
+from ccf_operator.runtime.directory_watch import DirectoryWatch
 from simulator.ledger import LedgerDirectory
 from unit.backup import copies
 from unit.backup.archiver_rig import WEST, Client, Rig
@@ -72,6 +73,7 @@ def test_chunk_renamed_after_the_listing_is_read_in_the_next_step(rig: Rig, monk
     listed = os.listdir(rig.open_chunk().parent)
     chunk(rig.service)
     with monkeypatch.context() as patch:
+        patch.setattr(DirectoryWatch, "changes", lambda _watch: None)
         patch.setattr(os, "listdir", lambda _path: listed)
         assert rig.step() == []
     assert rig.archiver.report().problem is None

@@ -223,7 +223,7 @@ def test_follower_keeps_only_a_proven_snapshot(archive, is_intact):
     manifest = archive.log.manifest(archive.log.head)
     (snapshot,) = manifest.snapshots
     if not is_intact:
-        other = snapshot.model_copy(update={"digest": manifest.chunks[0].digest})
+        other = StoredFile(name=snapshot.name, size=snapshot.size, digest=manifest.chunks[0].digest, end=snapshot.end)
         archive.log.append_index(EAST, manifest.model_copy(update={"snapshots": (other,)}))
     archive.fail_over()
     report = archive.follower().step()

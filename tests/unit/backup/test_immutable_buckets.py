@@ -10,6 +10,7 @@ import pytest
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
+from ccf_operator.backup.stored_files import StoredFile
 from ccf_operator.contract.backup_order import Retention
 from unit.backup.copies import chunk, copy, order, written_on
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
@@ -52,7 +53,7 @@ def test_backup_expires_when_its_lock_ends_and_its_files_get_the_whole_grace_per
     bucket.refusal = refusal
     bucket.back_up("b")
     stored, digest = bucket.store.manifest("b"), "0" * 64
-    own_file = stored.chunks[0].model_copy(update={"digest": digest, "end": digest})
+    own_file = StoredFile(name=stored.chunks[0].name, size=stored.chunks[0].size, digest=digest, end=digest)
     bucket.store.add_manifest(stored.model_copy(update={"backup": "a", "chunks": (own_file,)}))
     bucket.s3.store(f"bank/files/{digest}", b"Only backup a needs this file.")
     for name in "cd":

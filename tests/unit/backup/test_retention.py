@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 from ccf_operator.backup.retention import expired, grace_reference, unreferenced
+from ccf_operator.backup.stored_files import FileListing, StoredObject
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.model.backup_names import backup_name
 from unit.backup.copies import NOON
@@ -90,7 +91,8 @@ def test_shared_history_expires_but_the_other_branch_stays() -> None:
 def test_a_file_is_deleted_when_no_backup_needs_it_and_it_is_old() -> None:
     old, young = NOON - 2 * DAY, NOON - timedelta(hours=1)
     written = {"1" * 64: old, "2" * 64: old, "3" * 64: old, "4" * 64: old, "5" * 64: young}
-    assert unreferenced(written, [backup("a", files="12"), backup("b", files="23")], NOON) == ["4" * 64]
+    stored = FileListing((digest, StoredObject(1, time)) for digest, time in written.items())
+    assert list(unreferenced(stored, [backup("a", files="12"), backup("b", files="23")], NOON)) == ["4" * 64]
 
 
 def test_no_single_clock_shortens_the_grace_period() -> None:

@@ -119,7 +119,7 @@ def test_late_upload_of_a_heartbeat_expires_nothing():
 def test_unreadable_or_foreign_heartbeat_is_ignored(old, new):
     east = East()
     east.bucket.objects[HEARTBEAT] = east.bucket.objects[HEARTBEAT].replace(old, new)
-    assert east.follow().served_at is None
+    assert east.follow().is_copy is None
     assert east.decide_failover()().result is Result.DONE
 
 
@@ -130,7 +130,7 @@ def test_restarted_archiver_that_cannot_archive_renews_neither_time():
     east.restart()
     east.beat(after=121, lag_seconds=5)
     report = east.follow()
-    assert (report.served_at, report.silent_since) == (stopped_at, stopped_at)
+    assert (east.log.signals.read(Heartbeat).served_at, report.silent_since) == (stopped_at, stopped_at)
 
 
 def test_idle_archiver_that_reports_an_old_damaged_file_is_not_silent():
@@ -144,7 +144,8 @@ def test_signals_in_an_archive_tier_do_not_stop_the_heartbeat(monkeypatch):
     east.restart()
     monkeypatch.setattr(east.log.signals.client, "get", Mock(side_effect=Archived(Failure.OBJECT_ARCHIVED, "Cold.")))
     east.beat()
-    assert east.follow().served_at == east.bucket.now
+    monkeypatch.undo()
+    assert east.log.signals.read(Heartbeat).served_at == east.bucket.now
 
 
 def test_heartbeat_keeps_the_end_of_lost_records_for_the_warning_of_a_restore():
@@ -190,7 +191,7 @@ def test_site_that_archives_without_heartbeats_is_not_silent():
     ship(east.log)
     east.wait(3600)
     report = east.follow()
-    assert (report.served_at, report.silent_since) == (None, None)
+    assert (report.is_copy, report.silent_since) == (None, None)
 
 
 def test_heartbeat_that_immutable_storage_keeps_is_not_silence():

@@ -189,7 +189,7 @@ class TwoSites:
 
 def _outline(site: Site) -> object:
     """Return what makes an operator reconcile when it changes."""
-    moving = {"lag_seconds", "archived_at", "served_at", "tx_id", "standbys"}
+    moving = {"lag_seconds", "archived_at", "tx_id", "standbys"}
     pods = [
         (pod.uid, pod.ended, pod.report and pod.report.model_dump(exclude=moving)) for pod in site.archive_pods.values()
     ]

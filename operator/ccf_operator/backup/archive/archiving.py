@@ -30,7 +30,7 @@ from ccf_operator.stage.surveying import Say
 
 OWNER_CHECK_INTERVAL = 25.0
 REOPEN_INTERVAL = 3600.0
-"""Reopening renews the Object Lock date, and finds the records and files that have left the storage."""
+"""New connections renew the Object Lock date. A damaged archive is also compared with the volume again."""
 SNAPSHOT_RATE = 256 << 10
 """Snapshots are uploaded at no more than this many bytes per second on average, or as fast as the ledger grows."""
 _GRACE = 2.0
@@ -71,6 +71,7 @@ class Archiver:
         self._opened_at = self._failing_since = self._clock()
         self._checked_at = -inf
         self._snapshot_at, self._snapshot_chunks = -inf, 0
+        self._snapshot_bytes = 0
         self._unproven: set[Path] = set()
         self._is_pruned = False
 
@@ -119,10 +120,17 @@ class Archiver:
         is_stuck = self._error is not None and now - self._failing_since >= _STUCK_AFTER
         if is_stuck and isinstance(self._error, NotWritten):
             raise Damaged(str(self._error))  # The operator then chooses another node.
-        is_due = is_stuck or now - self._opened_at >= REOPEN_INTERVAL
-        if is_due and all(job.done() for job in self._jobs.values()):
+        is_due = now - self._opened_at >= REOPEN_INTERVAL
+        is_damaged = self._shipper is None or self._shipper.problem or self._auditor.problem
+        if (is_stuck or (is_due and is_damaged)) and all(job.done() for job in self._jobs.values()):
             self._open(self.log.newest or self._known)
         self._check_owner()
+        if is_due and not is_damaged and self._shipper is not None:
+            self._store.client.renew(self._open_store().client)
+            self._shipper.check_records(self._shipper.doubtful_records())
+            self._opened_at = now
+            self._is_pruned = False
+            self._unproven.clear()
         if (started := self._clock()) < self._due_at:
             return
         try:
@@ -179,10 +187,10 @@ class Archiver:
     def _upload_snapshot(self, shipper: Shipper, survey: Survey, closed: int) -> None:
         """Upload the newest snapshot that the archived ledger proves. Its evidence is usually in a segment."""
         indexer, waited = shipper.indexer, self._clock() - self._snapshot_at
-        if waited < shipper.index_interval:
+        if not shipper.is_worth_an_index(waited, len(indexer.chunks) - self._snapshot_chunks):
             return
         stored = snapshot_file(Path(indexer.snapshots[0].name)) if indexer.snapshots else None
-        allowance = max(waited * SNAPSHOT_RATE, sum(one.size for one in indexer.chunks[self._snapshot_chunks :]))
+        allowance = max(waited * SNAPSHOT_RATE, indexer.added_bytes - self._snapshot_bytes)
         for one in complete_snapshots(shipper.ledger.snapshot_directories):
             if (stored is not None and one.seqno <= stored.seqno) or one.path.stat().st_size > allowance:
                 return
@@ -193,6 +201,7 @@ class Archiver:
                 self._unproven.add(one.path)
                 continue
             self._snapshot_at, self._snapshot_chunks = self._clock(), len(indexer.chunks)
+            self._snapshot_bytes = indexer.added_bytes
             indexer.snapshots = (indexer.upload(one.path, digest),)
             self._say("sent", file=one.path.name)
             if stored is not None and not self._is_pruned:

@@ -49,7 +49,9 @@ class Auditor:
             self._due_at = started + AUDIT_INTERVAL
 
     def _audit_files(self, shipper: Shipper, store: BackupStore, index: Manifest) -> ArchiveDamaged | None:
-        self._damaged = set(damaged_files(store, list(self._damaged.intersection(index.files)), allowance=inf))
+        listed = store.files()
+        suspects = [file for file in index.files if file in self._damaged or not listed.has(file)]
+        self._damaged = set(damaged_files(store, suspects, allowance=inf))
         if self._repair(store, share(index.files, self._turn)):
             self._repair(store, index.files)  # A lifecycle rule affects many files.
         if self._damaged.intersection(shipper.indexer.snapshots):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
@@ -10,7 +11,7 @@ from pathlib import Path
 from ccf_operator.backup.archive.live_ledger import LiveLedger
 from ccf_operator.backup.catalog_reading import read_catalog
 from ccf_operator.backup.copying import KnownFiles
-from ccf_operator.backup.incremental import NO_BASE, recorded_verification
+from ccf_operator.backup.incremental import NO_BASE, UNVERIFIED, recorded_verification
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile, digest_end
 from ccf_operator.backup.object_store import BackupStore, digest_file
 from ccf_operator.backup.store_errors import StoreFailed
@@ -32,29 +33,28 @@ class Indexer:
 
     def __init__(self, order: ArchiveOrder, store: BackupStore, ledger: LiveLedger, index: Manifest | None) -> None:
         self._order, self._store, self._listed = order, store, store.files()
-        self._indexed = {one.digest for one in index.files if self._is_listed(one)} if index is not None else set()
-        verified = self._usable_part(index, ledger) if index is not None else checkpoints.NOTHING
+        verified = self._usable_part(index, ledger) if index is not None else UNVERIFIED
+        self._indexed = set(index.files[verified.skipped :] if index is not None else ())
         self.survey = survey_lineage(Lineage((), ()), verified=verified)
         self.chunks: list[StoredFile] = []
+        self.added_bytes = 0
         self.snapshots: tuple[StoredFile, ...] = ()
         self._services: list[ServiceIdentity] = []
         if index is None:
             return
         self.chunks += index.chunks[: verified.skipped]
         self._services += (one for one in index.services if one.since <= self.seqno)
-        for one in filter(self._is_listed, index.snapshots):
+        for one in filter(self._listed.has, index.snapshots):
             named = snapshot_file(Path(one.name))
             if named is not None and (self.survey.service_key == order.service or named.evidence <= self.seqno):
                 self.snapshots = (one,)
 
-    def _is_listed(self, file: StoredFile) -> bool:
-        return file.digest in self._listed and self._listed[file.digest].size == file.size
-
     def _usable_part(self, index: Manifest, ledger: LiveLedger) -> checkpoints.VerifiedLedger:
         """Omit the chunks that are no longer stored, are on another branch, or end inside a chunk of this volume."""
-        intact = next((at for at, one in enumerate(index.chunks) if not self._is_listed(one)), len(index.chunks))
+        intact = next((at for at, one in enumerate(index.chunks) if not self._listed.has(one)), len(index.chunks))
         verified = recorded_verification(index).first(intact)
-        by_last = {file.last: file for file in ledger.files.values()}
+        ends = {checkpoint.last_signed.seqno for checkpoint in verified.checkpoints}
+        by_last = {file.last: file for file in ledger.files.values() if file.last in ends}
         for one in reversed(verified.checkpoints):
             seqno = one.last_signed.seqno
             if one.service is not None and one.service.key == self._order.service:  # A service has only one ledger.
@@ -63,7 +63,7 @@ class Indexer:
                 is_usable = seqno in by_last and digest_file(by_last[seqno].path) == index.chunks[one.files - 1].digest
             if is_usable:
                 return verified.first(one.files)
-        return checkpoints.NOTHING
+        return UNVERIFIED
 
     @property
     def seqno(self) -> int:
@@ -78,6 +78,7 @@ class Indexer:
             raise Damaged(" ".join(survey.problems))
         services = service_chain([file])
         self.chunks.append(self.upload(file.path, digest))
+        self.added_bytes += self.chunks[-1].size
         self._services += services
         # Keep a checkpoint for twice as many chunks as the largest power of two that divides its number. An index then
         # has few checkpoints, and one of them is close to any recent branch point.
@@ -96,7 +97,7 @@ class Indexer:
         return file
 
     def _is_stored(self, file: StoredFile) -> bool:
-        is_reusable = self._is_listed(file) and (file.digest in self._indexed or file.digest in self._reusable)
+        is_reusable = self._listed.has(file) and (file in self._indexed or file.digest in self._reusable)
         if file.digest in self._listed and not is_reusable:
             return False
         # A backup may have uploaded it since the listing. Replacing it would make the next backup a full one.
@@ -107,7 +108,7 @@ class Indexer:
         return True
 
     @cached_property
-    def _reusable(self) -> frozenset[str]:
+    def _reusable(self) -> Container[str]:
         return KnownFiles.of(self._listed, read_catalog(self._store).backups, NO_BASE, datetime.now(UTC)).stored
 
     def manifest(self) -> Manifest:

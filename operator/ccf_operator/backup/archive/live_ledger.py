@@ -10,6 +10,7 @@ from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER
 from ccf_operator.model.txid import TxID
+from ccf_operator.runtime.directory_watch import DirectoryWatch
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
 from ccf_operator.stage.volume_check import check_volume
@@ -31,6 +32,7 @@ class LiveLedger:
         directories = ledger_directories(volume, generations)
         self.snapshot_directories = snapshot_directories(volume, generations)
         self._directory = directories[-1]
+        self._watch = DirectoryWatch(self._directory)
         self._names = set(os.listdir(self._directory))
         lineage = read_lineage(directories)
         self.files: dict[int, LedgerFile] = {}
@@ -45,16 +47,22 @@ class LiveLedger:
         if known is None or (known.last or 0) <= (file.last or 0):
             self.files[file.first] = file
 
+    def forget_before(self, seqno: int) -> None:
+        """Drop the files that end before a seqno, which no later call may need."""
+        self.files = {first: file for first, file in self.files.items() if (file.last or seqno) >= seqno}
+
     def refresh(self) -> None:
         """Notice new, renamed and deleted files. Only changed names are parsed, because there can be very many."""
-        names = set(os.listdir(self._directory))
-        for name in (*(self._names - names), *(names - self._names)):
+        if (changes := self._watch.changes()) is None:
+            names = set(os.listdir(self._directory))
+            changes = {name: name in names for name in names ^ self._names}
+        for name, exists in sorted(changes.items(), key=lambda change: change[1]):
+            (self._names.add if exists else self._names.discard)(name)
             file = ledger_file(self._directory / name)
-            if file is not None and name in names:
+            if file is not None and exists:
                 self._add(file)
             elif file is not None and self.files.get(file.first) == file:
                 del self.files[file.first]
-        self._names = names
 
     def require(self, commit: TxID) -> None:
         """Raise NotWritten unless the volume has this transaction.

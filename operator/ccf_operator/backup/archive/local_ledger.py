@@ -8,16 +8,17 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from io import BytesIO
+from math import inf
 from pathlib import Path
 
 from ccf_operator.backup.archive.live_ledger import PIECE
 from ccf_operator.ccf.ledger.checkpoints import VerifiedLedger
 from ccf_operator.ccf.ledger.entries import Damaged, entry_ends
-from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_files
 from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.ccf.ledger.survey import survey_entries, survey_lineage
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER, clean_copy
@@ -27,6 +28,9 @@ from ccf_operator.stage.checkpoint_file import read_verified, write_verified
 from ccf_operator.stage.durable_files import write_pieces
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import KnownFile, Say, is_unchanged, survey_with_progress
+
+ROWS_PER_CHUNK = 1000
+"""The checkpoint file lists every chunk. It is saved so rarely that a new chunk costs at most this many rows."""
 
 
 class LocalLedger:
@@ -48,27 +52,27 @@ class LocalLedger:
     def _open_path(self) -> Path:
         return self.directory / f"ledger_{self._open_chunk}"
 
-    def _files(self) -> list[LedgerFile]:
-        return sorted(filter(None, map(ledger_file, self.directory.iterdir())), key=lambda file: file.first)
-
     def load(self, say: Say) -> None:
         """Verify the files after the checkpoint, up to the first damage."""
-        chunks = tuple(chain(self._files()))
+        chunks = tuple(chain(ledger_files(self.directory)))
         known = self.closed.matching_metadata(chunks)
         known = known if known.skipped else VerifiedLedger(read_at=time.time())
-        self.continue_from(survey_with_progress(Lineage(chunks, ()), say, Reading(), known).verified)
+        survey = survey_with_progress(Lineage(chunks, ()), say, Reading(), known)
+        del chunks  # The next steps need the memory.
+        self.continue_from(survey.verified)
         self.recover_tail()
 
     def continue_from(self, closed: VerifiedLedger) -> None:
         """Let the next entries follow these chunks, which are in the directory."""
         self.survey = survey_lineage(Lineage((), ()), verified=closed)
         self._start_chunk(self.survey.verified, self.survey.signed_seqno + 1)
+        self.save()
         self._is_trimmed = False
 
     def recover_tail(self) -> None:
         """Append the entries in other files that continue the ledger, wherever those files start."""
-        for file in self._files():
-            if file.last is None or file.last > self.survey.signed_seqno:
+        for file in [it for it in ledger_files(self.directory) if (it.last or inf) > self.survey.signed_seqno]:
+            if (file.last or inf) > self.survey.signed_seqno:
                 for size in (PIECE, 0):  # The second round finds the last signature before any damage.
                     with suppress(Damaged):
                         for entries in _signed_pieces(file.path, self.survey.signed_seqno, size):
@@ -105,26 +109,30 @@ class LocalLedger:
         sync_directory(self.directory)
         self._open_path.unlink()
         self._start_chunk(survey.verified, seqno + 1)
+        if self.closed.skipped % (1 + self.closed.skipped // ROWS_PER_CHUNK) == 0:
+            self.save()
 
     def _start_chunk(self, closed: VerifiedLedger, seqno: int) -> None:
         self._open_chunk = seqno
         self._open_size = FILE_HEADER
         self.closed = closed
+
+    def save(self) -> None:
+        """Store the checkpoint of the closed chunks."""
         with suppress(OSError):  # Without this checkpoint, the recovery only takes longer.
-            write_verified(self._volume / VERIFIED, closed)
+            write_verified(self._volume / VERIFIED, self.closed)
 
     def trim(self) -> None:
         """Delete everything that `survey` does not describe. Call this only when the copy is complete."""
         if self._is_trimmed:
             return
-        kept = {self.directory / file.name for file in self.closed.files}
+        kept = {file.name for file in self.closed.files}
         if self._open_size > FILE_HEADER:
-            kept.add(self._open_path)
+            kept.add(self._open_path.name)
             os.truncate(self._open_path, self._open_size)
             sync_file(self._open_path)
         sync_directory(self.directory)
-        for path in {*self.directory.iterdir()} - kept:
-            path.unlink()
+        keep_only(self.directory, kept)
         self._is_trimmed = True
 
     def compare(self) -> Iterator[str]:
@@ -136,6 +144,13 @@ class LocalLedger:
                 break
             yield file.name
         self.closed = replace(self.closed, read_at=began)
+
+
+def keep_only(directory: Path, names: Container[str]) -> None:
+    """Delete all other files in a directory."""
+    for path in directory.iterdir():
+        if path.name not in names:
+            path.unlink(missing_ok=True)
 
 
 def _signed_pieces(path: Path, after: int, size: int) -> Iterator[bytes]:

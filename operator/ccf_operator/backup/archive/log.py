@@ -14,7 +14,7 @@ import re
 import time
 from bisect import bisect_left, bisect_right
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from itertools import islice
@@ -25,9 +25,10 @@ from ccf_operator.backup.archive import listing_hint, records, rules
 from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, Handover, Head, Index, Record, Segment
 from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.catalog import Position
-from ccf_operator.backup.manifest import Manifest
+from ccf_operator.backup.manifest import Manifest, StoredFile
 from ccf_operator.backup.object_store import ARCHIVE, BackupStore
 from ccf_operator.backup.parallel import map_ahead
+from ccf_operator.backup.store_client import read_document
 from ccf_operator.backup.store_errors import Archived, StoreFailed, translate_errors
 from ccf_operator.contract.archive import ArchiveOrder
 from ccf_operator.inputs.limits import ARCHIVE_RECORD, BACKUP_MANIFEST
@@ -63,11 +64,10 @@ def record_path(number: int) -> str:
     return f"{ARCHIVE}/{number:012d}"
 
 
-def _index(manifest: Manifest, start: int) -> tuple[Index, bytes]:
-    body = manifests.dump(manifest)
-    BACKUP_MANIFEST.check(len(body), "The archive's index")
+def _index(manifest: Manifest, start: int) -> tuple[Index, bytes, Sequence[StoredFile]]:
     services = Position.of(manifest).services
-    return Index(services=services, recovery_count=manifest.recovery_count, tx_id=manifest.tx_id, start=start), body
+    index = Index(services=services, recovery_count=manifest.recovery_count, tx_id=manifest.tx_id, start=start)
+    return index, *manifests.outline(manifest)
 
 
 class ArchiveLog:
@@ -147,7 +147,8 @@ class ArchiveLog:
             return False
         digest = known.head.digest.encode()
         with suppress(FileNotFoundError, StoreFailed):
-            if len(known.body) > _MAX_REREAD and self._client.probe(record_path(self._number), len(digest)) == digest:
+            is_large = known.leading or len(known.body) > _MAX_REREAD
+            if is_large and self._client.probe(record_path(self._number), len(digest)) == digest:
                 return False
         stored = self.readable(self._number)
         return stored is None or stored.head.digest != known.head.digest
@@ -231,7 +232,8 @@ class ArchiveLog:
         if stored.meta["size"] > ARCHIVE_RECORD.maximum:
             raise ArchiveDamaged(f"{ARCHIVE_RECORD.exceeded(f'Record {path}')}.")
         with translate_errors(path):
-            record = records.load(bytes(stored.bytes()), path)
+            pieces = read_document(stored)
+            record = records.load(next(pieces), path, pieces)
         if record.head.number != number:
             raise ArchiveDamaged(f"Record {path} has the content of record {record.head.number}.")
         return record
@@ -271,18 +273,19 @@ class ArchiveLog:
         """Return the closed chunks and the snapshot of a state, or None if it has only segments. Raises Moved."""
         if head.index is None:
             return None
+        record = self.read(head.index)
         try:
-            return manifests.load(self.read(head.index).body, f"Record {record_path(head.index)}")
+            return manifests.load(record.body, f"Record {record_path(head.index)}", record.leading)
         except manifests.BadManifest as error:
             raise ArchiveDamaged(f"Record {record_path(head.index)} is not a valid index: {error}") from error
 
-    def needed_files(self) -> set[str]:
-        """Return the digests of the stored files that the archive needs, including those of abandoned branches."""
+    def needed_indexes(self) -> list[Manifest]:
+        """Return the indexes whose files the archive needs, including those of abandoned branches."""
         while (head := self.refresh()) is not None:
             with suppress(Moved):
                 indexes = map(self.manifest, [head, *(self.read(last).head for _, last in head.abandoned)])
-                return {file.digest for one in indexes if one is not None for file in one.files}
-        return set()
+                return list(filter(None, indexes))
+        return []
 
     def state_at(self, head: Head, seqno: int) -> Head | None:
         """Return an `after` for `segments` that skips the records up to `seqno`, even if they are lost."""
@@ -320,20 +323,23 @@ class ArchiveLog:
                 "CCFArchive without spec.site."
             )
 
-    def append(self, order: ArchiveOrder, change: Change, body: bytes = b"") -> Head:
+    def append(
+        self, order: ArchiveOrder, change: Change, body: bytes = b"", leading: Sequence[StoredFile] = ()
+    ) -> Head:
         """Append a record after `head`, and return the new state. Raises Refused or NoConditionalWrites.
 
         Raises Moved if the record is not the newest afterwards. After Moved or StoreFailed, it may be in the log.
         """
         if self.head is not None and rules.is_applied(self.head, order, change):
             return self.head
-        return self._create(order, change, rules.advance(self.head, order, change, self.signals.now()), body)
+        head = rules.advance(self.head, order, change, self.signals.now())
+        return self._create(order, Record(self.head.digest if self.head else "", change, head, body, leading))
 
-    def _create(self, order: ArchiveOrder, change: Change, head: Head, body: bytes) -> Head:
-        record = Record(self.head.digest if self.head is not None else "", change, head, body)
+    def _create(self, order: ArchiveOrder, record: Record) -> Head:
+        head = record.head
         head.digest, content = records.dump(record)
         self.has_created_archive |= head.number == 1
-        ARCHIVE_RECORD.check(len(content), "The record")
+        (BACKUP_MANIFEST if isinstance(record.change, Index) else ARCHIVE_RECORD).check(len(content), "The record")
         if order.site.name is not None:
             self.require_conditional_writes()
         try:
@@ -341,7 +347,7 @@ class ArchiveLog:
         except FileExistsError:
             self._find_newest(self.newest)
         else:
-            if isinstance(change, Claim | Handover) or not self._is_listing_recent():
+            if isinstance(record.change, Claim | Handover) or not self._is_listing_recent():
                 self._find_newest(record)
             else:
                 self.newest = record
@@ -366,10 +372,11 @@ class ArchiveLog:
         Only the last record changes the state. Readers skip the others until then, so an interruption loses nothing.
         """
 
-        def repeat(change: Change, body: bytes) -> None:
+        def repeat(change: Change, body: bytes, leading: Sequence[StoredFile] = ()) -> None:
             assert self.head is not None, "an empty log needs no repair"
             rules.check_writer(self.head, order)
-            self._create(order, change, self.head.model_copy(update={"number": self._number + 1}), body)
+            head = self.head.model_copy(update={"number": self._number + 1})
+            self._create(order, Record(self.head.digest, change, head, body, leading))
 
         index = _index(manifest, self._number + 2)
         repeat(*index)  # Readers also need an intact record before the first one that they apply.

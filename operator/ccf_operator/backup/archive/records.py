@@ -7,13 +7,18 @@ state of the archive after the record, so a reader learns the owner and the end 
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from io import BytesIO
+from itertools import chain
 from typing import Annotated, Literal
 
 from pydantic import AwareDatetime, Field, ValidationError
 
 from ccf_operator.api.base import ApiModel, RecordedTxID
 from ccf_operator.backup.catalog import Service
+from ccf_operator.backup.chunk_lists import join, split
+from ccf_operator.backup.stored_files import StoredFile
 from ccf_operator.contract.archive import Ownership
 from ccf_operator.inputs.limits import MIB
 from ccf_operator.model.stored_formats import ARCHIVE
@@ -122,26 +127,42 @@ class Record:
     change: Change
     head: Head
     body: bytes = b""
+    leading: Sequence[StoredFile] = ()
+    """The chunks that the body of a large index omits in memory (see `chunk_lists`)."""
 
 
 def dump(record: Record) -> tuple[str, bytes]:
     """Return the digest of a record and its stored form."""
     header = _Header(version=ARCHIVE.version, previous=record.previous, change=record.change, head=record.head)
     line = header.model_dump_json(by_alias=True, exclude_none=True, exclude={"head": {"digest"}}).encode() + b"\n"
-    digest = hashlib.sha256(line)
-    digest.update(record.body)
-    return digest.hexdigest(), b"".join((digest.hexdigest().encode(), b"\n", line, record.body))
+    content = BytesIO()
+    content.writelines(chain([b"\n" * _DIGEST_LINE, line], join(record.body, record.leading)))
+    digest = hashlib.sha256(content.getbuffer()[_DIGEST_LINE:]).hexdigest()
+    content.seek(0)
+    content.write(digest.encode())
+    return digest, content.getvalue()
 
 
-def load(content: bytes, source: str) -> Record:
-    """Parse the stored record that `source` names. Raises ArchiveDamaged or NewerFormat."""
-    digest = hashlib.sha256(memoryview(content)[_DIGEST_LINE:]).hexdigest()
-    end = content.find(b"\n", _DIGEST_LINE, MIB)
-    if end < 0 or not content.startswith(f"{digest}\n".encode()):
-        raise ArchiveDamaged(f"Record {source} is corrupted. Its content does not match its digest.")
-    ARCHIVE.check_json(content[_DIGEST_LINE:end], f"Record {source}")
+def load(content: bytes, source: str, rest: Iterable[bytes] = ()) -> Record:
+    """Parse the stored record that `source` names. Raises ArchiveDamaged or NewerFormat.
+
+    `content` is at least its first MiB, and `rest` yields the remaining bytes.
+    """
+    end = content.find(b"\n", _DIGEST_LINE, MIB) + 1
+    hashed = hashlib.sha256(line := content[_DIGEST_LINE:end])
+
+    def read_body() -> Iterator[bytes]:
+        for piece in chain([content[end:]], rest):
+            hashed.update(piece)
+            yield piece
+
     try:
-        header = _Header.model_validate_json(content[_DIGEST_LINE:end])
+        body, leading = split(read_body()) if b'"kind":"Index"' in line else (b"".join(read_body()), ())
+        if not (line and content.startswith(f"{hashed.hexdigest()}\n".encode())):
+            raise ArchiveDamaged(f"Record {source} is corrupted. Its content does not match its digest.")
+        ARCHIVE.check_json(line, f"Record {source}")
+        header = _Header.model_validate_json(line)
     except ValidationError as error:
         raise ArchiveDamaged(f"Record {source} is not valid: {error.errors()[0]['msg'][:200]}.") from error
-    return Record(header.previous, header.change, header.head.model_copy(update={"digest": digest}), content[end + 1 :])
+    header.head.digest = hashed.hexdigest()
+    return Record(header.previous, header.change, header.head, body, leading)

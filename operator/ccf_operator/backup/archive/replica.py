@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import time
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from io import BytesIO
 from math import inf
 from pathlib import Path
 
-from ccf_operator.backup.archive.local_ledger import LocalLedger
+from ccf_operator.backup.archive.local_ledger import LocalLedger, keep_only
 from ccf_operator.backup.archive.log import ArchiveLog, Moved, record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head, Record, Segment
 from ccf_operator.backup.catalog import Position
@@ -21,7 +23,6 @@ from ccf_operator.backup.object_store import BackupStore, Corrupted, digest_file
 from ccf_operator.backup.store_errors import Archived
 from ccf_operator.backup.verification import broken_chain, chunk_files, survey_while_fetching, unproven_snapshot
 from ccf_operator.ccf.ledger.entries import Damaged, entry_ends
-from ccf_operator.ccf.ledger.files import LedgerFile
 from ccf_operator.ccf.ledger.snapshots import snapshot_file
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER
@@ -56,7 +57,8 @@ class Replica:
             path.mkdir(mode=0o700, exist_ok=True)
         self._local = LocalLedger(volume, self._ledger)
         self._is_resumed = False
-        self._digests: dict[Path, str] = {}
+        self._compared: defaultdict[Path, dict[int, StoredFile | None]] = defaultdict(dict)
+        """What each file was found to be, by its directory and the `hash` of its name."""
         self._installed: tuple[str | None, int | None, int] | None = None
         self._applied: Head | None = None
         self._wanted_snapshots: list[StoredFile] = []
@@ -81,7 +83,7 @@ class Replica:
 
     def compare(self) -> Iterator[str]:
         """Read one file in each iteration. After the last one, `resume` and `catch_up` repair any corruption."""
-        self._digests.clear()
+        self._compared.clear()
         for file in self.manifest.snapshots if self.manifest is not None else ():
             self._has(self._snapshots / file.name, file)
             yield file.name
@@ -111,6 +113,8 @@ class Replica:
 
     def finish(self) -> None:
         """Flush the copy to disk. Do not use this object afterwards. Raises OSError."""
+        if self._is_resumed:
+            self._local.save()
         sync_files_in(self._ledger)
         sync_files_in(self._snapshots)
         shutil.rmtree(self._incoming)
@@ -140,30 +144,35 @@ class Replica:
         manifest = self._log.manifest(head)
         if manifest is not None and (problem := broken_chain(manifest)):
             raise ArchiveDamaged(f"The archive's index is damaged. {problem}")
-        stored = {file.name: file for file in manifest.chunks} if manifest is not None else {}
+        stored = manifest.chunks if manifest is not None else ()
         shared = min(self._seqno, end_of_service(self._log, head, self.survey.service_key))
         closed = {file.name for file in self._local.closed.files}
-        chunks = []
-        for chunk in chunk_files(manifest, self._ledger) if manifest is not None else ():
-            if chunk.first <= until:
-                name = chunk.path.name
-                is_present = (name in closed and chunk.first <= shared) or self._has(chunk.path, stored[name])
-                chunks.append(chunk if is_present else chunk._replace(directory=self._incoming))
-        if not (self._is_resumed and shared >= head.indexed_seqno and closed.issuperset(stored)):
-            self._replace_chunks(head, chunks, stored, until)
+        is_closed = [file.name in closed for file in stored]
+        del closed  # The next steps need the memory.
+        if not (self._is_resumed and shared >= head.indexed_seqno and all(is_closed)):
+            missing = [
+                file
+                for file, chunk, is_known in zip(stored, chunk_files(stored, self._ledger), is_closed, strict=True)
+                if chunk.first <= until and not ((is_known and chunk.first <= shared) or self._has(chunk.path, file))
+            ]
+            self._local.continue_from(self._replace_chunks(head, stored, missing, until).verified)
+            if self._is_resumed:
+                self._local.recover_tail()
         self.manifest = manifest
         self._wanted_snapshots = list(manifest.snapshots) if manifest is not None else []
 
-    def _replace_chunks(
-        self, head: Head, chunks: list[LedgerFile], stored: dict[str, StoredFile], until: float
-    ) -> None:
-        paths = [chunk.path for chunk in chunks]
-        new = [path for path in paths if path.parent == self._incoming]
-        self._keep_only(self._incoming, new)
-        verified = self._local.closed.matching_metadata(chunks[: paths.index(new[0]) + 1] if new else chunks)
+    def _replace_chunks(self, head: Head, stored: Sequence[StoredFile], new: list[StoredFile], until: float) -> Survey:
+        keep_only(self._incoming, names := {file.name for file in new})
+        chunks = [
+            chunk._replace(directory=self._incoming) if chunk.name in names else chunk
+            for chunk in chunk_files(stored, self._ledger)
+            if chunk.first <= until
+        ]
+        del names
+        verified = self._local.closed.matching_metadata(chunks[: list(stored).index(new[0]) + 1] if new else chunks)
         verified = verified if verified.skipped else replace(verified, read_at=time.time())
         try:
-            survey = survey_while_fetching(chunks, new, lambda it: self._fetch(stored[it.name]), self._say, verified)
+            survey = survey_while_fetching(chunks, new, self._fetch, self._say, verified)
         except ArchiveDamaged:
             if (newest := self._log.refresh()) is not None and head.number < newest.start and until == inf:
                 raise Moved("A later index may no longer need the file.") from None
@@ -173,12 +182,11 @@ class Replica:
             self._is_resumed = False
             raise ArchiveDamaged(f"The archive's closed chunks are damaged. {' '.join(survey.problems)}")
         self._applied = None
-        for path in new:
-            self._move(path, self._ledger)
-        self._digests = {path: digest for path, digest in self._digests.items() if path.parent != self._ledger}
-        self._local.continue_from(survey.verified)
-        if self._is_resumed:
-            self._local.recover_tail()
+        self._compared[self._ledger].clear()
+        for file in new:
+            (self._incoming / file.name).replace(self._ledger / file.name)
+        self._compared[self._incoming].clear()
+        return survey
 
     def _apply_segments(self, head: Head, after: Head | None, until: float) -> None:
         segments = self._log.segments(head, after, _CONCURRENT_SEGMENTS)
@@ -211,44 +219,36 @@ class Replica:
                 except (ArchiveDamaged, Archived) as damage:
                     self.warning = str(damage)
                 if self.warning is None:
-                    self._move(self._incoming / file.name, self._snapshots)
-                    self._keep_only(self._snapshots, [named.path])
+                    (self._incoming / file.name).replace(named.path)
+                    self._compared[self._snapshots] = {hash(file.name): file}
+                    keep_only(self._snapshots, [file.name])
             self._wanted_snapshots.remove(file)
 
     def _has_snapshot(self, path: Path, file: StoredFile) -> bool:
-        if self._is_resumed and path not in self._digests:
+        if self._is_resumed and hash(file.name) not in self._compared[self._snapshots]:
             with suppress(OSError):
                 return digest_end(path) == file.end  # `compare` reads the rest.
         return self._has(path, file)
 
     def _has(self, path: Path, file: StoredFile) -> bool:
-        if path not in self._digests:
-            self._digests[path] = ""
+        if not os.path.exists(path):
+            return False
+        compared = self._compared[path.parent]
+        if compared.get(key := hash(file.name)) != file:
+            compared[key] = None
             with suppress(OSError):
-                self._digests[path] = digest_file(path)
+                compared[key] = file if digest_file(path) == file.digest else None
                 self._say("comparing", file=file.name)
-        return self._digests.get(path) == file.digest
+        return compared[key] == file
 
     def _fetch(self, file: StoredFile) -> None:
         if self._has(target := self._incoming / file.name, file):
             return
-        self._delete(target)
+        target.unlink(missing_ok=True)
+        self._compared[self._incoming][hash(file.name)] = None
         self._say("fetching", file=file.name, size=file.size)
         try:
             EarlierVersions(self._store, self._say).read_file(file.digest, target)
         except (Corrupted, FileNotFoundError) as error:
             raise ArchiveDamaged(f"File {file.name} of the archive is missing or damaged: {error}") from error
-        self._digests[target] = file.digest
-
-    def _move(self, path: Path, directory: Path) -> None:
-        target = path.replace(directory / path.name)
-        if path in self._digests:
-            self._digests[target] = self._digests.pop(path)
-
-    def _keep_only(self, directory: Path, paths: Iterable[Path]) -> None:
-        for path in {*directory.iterdir()}.difference(paths):
-            self._delete(path)
-
-    def _delete(self, path: Path) -> None:
-        self._digests.pop(path, None)
-        path.unlink(missing_ok=True)
+        self._compared[self._incoming][hash(file.name)] = file

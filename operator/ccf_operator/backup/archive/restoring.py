@@ -83,11 +83,13 @@ def _download(
             raise NotRestored(f"{problem} To stop earlier, set spec.restore.archive.txID to {intact}.") from damage
     assert head is not None
     warning = _later_backup(store, head) if wanted is None else _stop_at(wanted, head, log, replica, ledger)
+    replica.finish()
+    versions = replica.manifest.versions if replica.manifest is not None else None
+    warning = " ".join(filter(None, (loss, warning, replica.warning)))
+    del replica  # The survey needs the memory.
     survey = survey_and_checkpoint(volume, read_lineage([ledger]), say, Reading())
     if survey.sound and not survey.opened:
         raise NotRestored(f"The service was not open at TxID {survey.last_signed}. Choose a later signature.")
-    replica.finish()
-    versions = replica.manifest.versions if replica.manifest is not None else None
     return {
         "network": {"uid": head.ownership.owner.uid},
         "volume": order.volume,
@@ -95,7 +97,7 @@ def _download(
         "restoredFrom": ARCHIVE_NAME,
         "backup": ARCHIVE_NAME,
         "backupCreatedAt": head.archived_at.isoformat() if head.archived_at and wanted is None else None,
-        "backupWarning": " ".join(filter(None, (loss, warning, replica.warning))) or None,
+        "backupWarning": warning or None,
         "restoreDigest": order.digest,
         "ccfVersions": versions.model_dump(by_alias=True) if versions is not None else None,
     }

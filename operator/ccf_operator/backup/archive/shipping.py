@@ -26,7 +26,8 @@ from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
 from ccf_operator.model.txid import TxID
 
 BACKLOG = 6 << 20
-"""If more bytes than this wait in closed chunks, an index adds them to the archive instead of segments."""
+"""If more bytes than this and `_BYTES_PER_CHUNK` for each chunk wait in closed chunks, an index adds them."""
+_BYTES_PER_CHUNK = 500
 INDEX_INTERVAL = 10.0
 """The minimum number of seconds between routine indexes. It grows by 0.1 s for each chunk that an index must list."""
 
@@ -58,9 +59,7 @@ class Shipper:
             except (ArchiveDamaged, Archived):
                 self.index = previous.index if previous is not None else None
                 self._damaged = [log.head.index or 0]
-            needed = self.needed_records
-            unlisted = set(needed) - log.listed(needed.start)
-            self.check_records({*unlisted, *needed[-2:], *(previous.damaged if previous is not None else ())})
+            self.check_records({*self.doubtful_records(), *(previous.damaged if previous is not None else ())})
         if self.index is None:
             with suppress(FileExistsError):
                 store.client.create(f"{FILES}/{MARKER}", b"The archive at this location needs these files.\n")
@@ -68,6 +67,7 @@ class Shipper:
         self.survey = self.indexer.survey
         self._indexed_at, self._has_shipped = -inf, False
         self._backlog = 0
+        self._unindexed = 0
 
     @property
     def needed_records(self) -> range:
@@ -89,6 +89,11 @@ class Shipper:
         """Read records, and add the unusable ones to `damaged`. Any thread can call this."""
         if (head := self._log.head) is not None:
             self._damaged += damage.damaged_records(self._log, head, numbers)
+
+    def doubtful_records(self) -> set[int]:
+        """Return the newest records, and the needed ones that a listing lacks."""
+        needed = self.needed_records
+        return (set(needed) - self._log.listed(needed.start)).union(needed[-2:])
 
     def has_lost_head(self) -> bool:
         """Return whether the newest record is lost or replaced, unless it already awaits its repair."""
@@ -133,19 +138,22 @@ class Shipper:
             indexer.add(file)
             waiting = max(0, indexer.seqno - max(self._archived, file.first - 1))
             self._backlog += indexer.chunks[-1].size * waiting // (indexer.seqno - file.first + 1)
-            after_chunk(file.path.name)
+            self._unindexed += 1
+            after_chunk(file.name)
+        self.ledger.forget_before(min(self.survey.signed_seqno, indexer.seqno) if self._archived else indexer.seqno)
         if self._is_index_due():
             self._append_index(index := indexer.manifest())
             self.index, self._indexed_at = index, self._clock()
+            self._unindexed = 0
         if not self._archived:  # CCF closes a chunk when a service opens.
             raise NotWritten(f"The volume's closed chunks end at seqno {indexer.seqno}, before the service opened.")
         self._append_segments(commit)
         self._backlog, self._has_shipped = 0, True
 
-    @property
-    def index_interval(self) -> float:
-        """The number of seconds between routine indexes."""
-        return INDEX_INTERVAL + len(self.indexer.chunks) / 10
+    def is_worth_an_index(self, seconds: float, new_chunks: int) -> bool:
+        """Return whether enough has happened to write the list of all chunks again."""
+        chunks = len(self.indexer.chunks)
+        return seconds >= INDEX_INTERVAL + chunks / 10 or (seconds >= 3600 and new_chunks >= chunks / 2000)
 
     def _is_index_due(self) -> bool:
         head, indexer = self._log.head, self.indexer
@@ -161,8 +169,11 @@ class Shipper:
             return True
         if self._order.versions not in (None, self.index.versions):  # A standby checks its image against them.
             return True
-        is_time = self._backlog > BACKLOG or self._clock() - self._indexed_at >= self.index_interval
-        return is_time and self.index.chunks != tuple(indexer.chunks)
+        is_behind = self._backlog > BACKLOG + _BYTES_PER_CHUNK * len(indexer.chunks)
+        is_time = is_behind or self.is_worth_an_index(self._clock() - self._indexed_at, self._unindexed)
+        if is_time and self._unindexed and list(self.index.chunks) == indexer.chunks:
+            self._unindexed = 0
+        return is_time and self._unindexed > 0
 
     def _append_index(self, index: Manifest) -> None:
         self._require_head()

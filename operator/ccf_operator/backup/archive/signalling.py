@@ -149,7 +149,6 @@ class FollowerSignals:
         archived_at = report.archived_at or heartbeat.current_at
         if archived_at - heartbeat.written_at > 3 * PERIOD:
             return report  # The owner archives without heartbeats, as it does after a rollback to release 0.3.0.
-        report.served_at = heartbeat.served_at if is_current else None
         report.is_copy = is_copy(heartbeat, self.order)
         heard_at = max(archived_at, heartbeat.current_at)
         if report.ownership.owner.name is not None and read_at - heard_at > SILENCE:

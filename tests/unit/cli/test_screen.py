@@ -9,7 +9,7 @@ from rich.console import Group
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
-from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims
+from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims, VolumeRecord
 from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.display.output import Commands, Fitted, redraw
 from ccf_operator.cli.display.terminal import plain
@@ -74,6 +74,17 @@ def test_unused_pvcs_are_shown_with_a_delete_command(wording) -> None:
     assert "v-j, v-k" in " ".join(added)
     assert "kubectl delete pvc v-j v-k" in " ".join(added)
     assert added == wording
+
+
+def test_many_spare_volumes_are_summarized_with_the_command_for_the_surplus() -> None:
+    observed = observe(phases.running())
+    status = observed.network.status
+    status.volumes += [VolumeRecord(name=f"spare-{number}") for number in range(104)]
+    status.surplus_claims = UnusedClaims(names=["v-j"], command="kubectl delete pvc v-j")
+    screen = shown(observed, 160)
+    assert screen.count("spare-") == 10
+    assert "kubectl delete pvc v-j" in screen
+    assert "Retain" in screen
 
 
 def test_scrub_results_are_shown_for_each_volume(wording) -> None:

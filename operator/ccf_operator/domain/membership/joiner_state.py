@@ -46,6 +46,9 @@ from ccf_operator.domain.placement.arrivals import has_placement_failed
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
+REATTACH_WAIT = timedelta(minutes=2)
+"""How long a disk may take to attach to another Kubernetes node. A drain evicts the old node after three minutes."""
+
 ORPHANED_AFTER = timedelta(seconds=30)
 """How long a trusted joiner may stay Pending after its join target has terminated, before it counts as orphaned.
 
@@ -226,7 +229,8 @@ def _has_move_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
         return found_active_writer(record)
     if record.state is PodState.UNSCHEDULED:
         return context.now > record.move_deadline
-    return record.state is PodState.ATTACHING and has_waited_too_long(record, context.spec.recovery, context.now)
+    limit = min(REATTACH_WAIT, context.spec.recovery.start_deadline)
+    return record.state is PodState.ATTACHING and context.now - (record.state_since or context.now) > limit
 
 
 def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -19,7 +19,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field, replace
-from io import BufferedIOBase, BufferedReader, FileIO
+from io import BufferedIOBase, FileIO
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_file
@@ -147,16 +147,16 @@ def _request(message: dict[str, object]) -> HistoryRequest:
 
 def _open(
     volume: Path, generation: int, request: HistoryRequest, opened: contextlib.ExitStack
-) -> tuple[list[tuple[str, str, BufferedReader | None]], int]:
+) -> tuple[list[tuple[str, str, FileIO | None]], int]:
     """Return the files to send, and the disk space in bytes that the joiner needs.
 
     Each file is a tuple of its target directory, its path and an open file or None. The running node can rename or
     remove snapshots and uncommitted files, so those are opened now, and `opened` closes them.
     """
 
-    def held_open(directory: str, path: str) -> BufferedReader | None:
+    def held_open(directory: str, path: str) -> FileIO | None:
         is_stable = directory != SNAPSHOTS and path.endswith(".committed")
-        return None if is_stable else opened.enter_context(BufferedReader(FileIO(path)))
+        return None if is_stable else opened.enter_context(FileIO(path))
 
     while True:
         offered = _offer(volume, generation, request)
@@ -168,8 +168,8 @@ def _open(
         return found, size + offered.backfilled
 
 
-def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: BufferedReader | None, say: Say) -> None:
-    with contextlib.nullcontext(opened) if opened is not None else path.open("rb") as file:
+def _send_file(stream: BufferedIOBase, directory: str, path: Path, opened: FileIO | None, say: Say) -> None:
+    with opened or FileIO(path) as file:
         size = os.fstat(file.fileno()).st_size  # the node may still append to its newest file
         say("sending", directory=directory, file=path.name, size=size)
         _write_line(stream, {"directory": directory, "file": path.name, "size": size})

@@ -21,6 +21,7 @@ from unittest.mock import ANY
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.decision import Action
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, Ended, LedgerHistory, TerminationEvidence
 from ccf_operator.api.service_status import HighWaterMark
@@ -114,6 +115,10 @@ class Mutation:
         done = test(**fixtures, **self.caught_by.parameters)
         if iscoroutine(done):
             await done
+
+
+def _losers_with_a_result(status, attempt, winner):
+    return [status.node(it.node) for it in attempt.candidates if it.tx_id is not None and it.node != winner.node]
 
 
 def _power_cut(name: str) -> UnitTest:
@@ -771,6 +776,81 @@ MUTATIONS = (
             "stage.test_staging",
             "test_candidate_gets_a_copy_of_the_tail_and_the_old_generation_is_unchanged",
             {"fixture": "damaged/intact"},
+        ),
+    ),
+    Mutation(
+        5,
+        "older volumes get candidates",
+        "domain.recovery.older_volumes.is_provably_older",
+        _return_false,
+        UnitTest("simulation.test_older_volumes", "test_leftover_volumes_get_no_candidates", {"count": 4}),
+    ),
+    Mutation(
+        5,
+        "a volume of a discovered configuration counts as older",
+        "domain.recovery.older_volumes.configurations_to_cover",
+        lambda attempt: [(ANY, frozenset(attempt.configuration))],
+        UnitTest("simulation.test_older_volumes", "test_volume_is_older_only_with_proof", {"doubt": "discovered"}),
+    ),
+    Mutation(
+        5,
+        "older volumes are never read",
+        "domain.recovery.older_volumes.may_reduce_loss",
+        _return_false,
+        UnitTest(
+            "simulation.test_older_volumes",
+            "test_best_older_ledger_is_offered_although_the_candidates_do_not_fit_together",
+        ),
+    ),
+    Mutation(
+        5,
+        "older candidates keep the capacity",
+        "domain.recovery.older_volumes.is_capacity_needed",
+        _return_false,
+        UnitTest("simulation.test_older_volumes", "test_older_candidates_give_way_when_capacity_returns"),
+    ),
+    Mutation(
+        5,
+        "a pinned older volume gets no candidate",
+        "domain.recovery.older_volumes.is_named",
+        _return_false,
+        UnitTest(
+            "simulation.test_older_volumes",
+            "test_decision_can_name_an_older_volume",
+            {"action": Action.PIN, "result": CandidateResult.RECOVERED},
+        ),
+    ),
+    Mutation(
+        5,
+        "the candidate in a failed zone is waited for",
+        "domain.recovery.waiting.is_grace_over",
+        _return_false,
+        UnitTest("simulation.test_awaited_candidates", "test_zone_failure_adds_only_seconds", {"zones": "abc"}),
+    ),
+    Mutation(
+        5,
+        "candidates are skipped while a loss is possible",
+        "domain.recovery.waiting.is_loss_ruled_out",
+        lambda _context: True,
+        UnitTest(
+            "simulation.test_awaited_candidates", "test_unschedulable_candidates_are_awaited_while_a_loss_is_possible"
+        ),
+    ),
+    Mutation(
+        8,
+        "a standing approval needs the older volumes",
+        "domain.recovery.older_volumes.is_provably_older",
+        _return_false,
+        UnitTest("simulation.test_older_volumes", "test_standing_approval_does_not_need_an_older_volume"),
+    ),
+    Mutation(
+        10,
+        "a skipped candidate need not terminate",
+        "domain.recovery.recovered_network.losers",
+        _losers_with_a_result,
+        UnitTest(
+            "simulation.test_awaited_candidates",
+            "test_skipped_candidate_on_a_silent_host_keeps_the_members_from_being_asked",
         ),
     ),
     Mutation(

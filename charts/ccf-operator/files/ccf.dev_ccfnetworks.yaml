@@ -4110,6 +4110,7 @@ spec:
                       - LedgerDamaged
                       - NoSnapshot
                       - ComparisonFailed
+                      - NotDeferred
                       - NewVolume
                       - Other
                     history:

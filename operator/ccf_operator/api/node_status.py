@@ -241,6 +241,7 @@ class Fallback(OpenEnum):
     LEDGER_DAMAGED = "LedgerDamaged"
     NO_SNAPSHOT = "NoSnapshot"
     COMPARISON_FAILED = "ComparisonFailed"
+    NOT_DEFERRED = "NotDeferred"
     NEW_VOLUME = "NewVolume"
     OTHER = "Other"
 

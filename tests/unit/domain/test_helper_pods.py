@@ -152,7 +152,8 @@ def test_missing_pods_are_created_and_unwanted_pods_are_deleted(kind):
 @pytest.mark.parametrize(
     ("kind", "container", "phase", "stays_until"),
     [
-        (Kind.SCANNER, exited(137), "Failed", 280),
+        (Kind.SCANNER, exited(1), "Failed", 280),
+        (Kind.SCANNER, exited(255), "Failed", 160),
         (Kind.SCANNER, WAITING, "Pending", 180),
         (Kind.IMAGE_PROBE, exited(137), "Failed", 110),
         (Kind.IMAGE_PROBE, WAITING, "Failed", 10),

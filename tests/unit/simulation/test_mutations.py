@@ -1719,6 +1719,26 @@ MUTATIONS = (
     ),
     Mutation(
         24,
+        "an interrupted scrub disables snapshots",
+        "domain.nodes.scrubbing._was_interrupted",
+        lambda *_: False,
+        UnitTest(
+            "domain.nodes.test_long_scrubs", "test_interrupted_scrub_keeps_the_earlier_result", {"fault": "power cut"}
+        ),
+    ),
+    Mutation(
+        19,
+        "a timeout that a lost host caused disables snapshots",
+        "domain.recovery.fencing.is_machine_down",
+        lambda *_: False,
+        UnitTest(
+            "domain.recovery.test_comparison",
+            "test_timeout_on_a_lost_host_is_not_blamed_on_the_snapshot",
+            {"host_is_ready": False, "blamed": None},
+        ),
+    ),
+    Mutation(
+        24,
         "candidates start from snapshots that joiners cannot be sent",
         "domain.membership.ledger_history.least_snapshot_of_candidates",
         lambda _status, spec, _checks: spec.snapshots.tx_count,

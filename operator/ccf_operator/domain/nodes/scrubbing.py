@@ -305,7 +305,9 @@ def _due(context: ReadOnlyContext, may_be_whole: bool) -> Iterator[ScrubVolume]:
         pause = MIN_INTERVAL if check is None or check.problem is None else INTERVAL_AFTER_PROBLEM
         backlog = backlog_seqno(context.spec, check)
         has_backlog = backlog is not None and committed >= backlog
-        if check is not None and not has_backlog and context.now - check.at < min(storage.scrub_interval, pause):
+        must_compare = may_be_whole and record.volume in uncompared_volumes(context.status)
+        is_urgent = has_backlog or (must_compare and backlog is not None)
+        if check is not None and not is_urgent and context.now - check.at < min(storage.scrub_interval, pause):
             continue
         before = check.committed.seqno if check is not None and check.committed is not None else 0
         # Small transactions cause snapshots long before they cause a backlog, and a scrub fetches and prunes those.
@@ -314,11 +316,8 @@ def _due(context: ReadOnlyContext, may_be_whole: bool) -> Iterator[ScrubVolume]:
         grown = grown and not _yields_to_joiners(context.status, since, context.now)
         last_whole = check.whole_at if check is not None else None
         due = may_be_whole and context.now - (last_whole or since) >= storage.scrub_interval
-        if record.volume in uncompared_volumes(context.status):
-            if may_be_whole:
-                yield ScrubVolume(node=record.name, whole=True)
-        elif not is_at_rest(context.status):
-            if due:
+        if must_compare or not is_at_rest(context.status):
+            if due or must_compare:
                 yield ScrubVolume(node=record.name, whole=True)
         elif (
             due

@@ -8,6 +8,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import is_known_damaged, least_snapshot
 from ccf_operator.domain.presentation.message import listed
 from ccf_operator.domain.recovery.results import stage_report
+from ccf_operator.model import names
 
 _EXPLANATIONS = {
     Fallback.EXCLUSIVE_VOLUME: "replay the whole ledger, because the volumes are ReadWriteOncePod",
@@ -16,6 +17,7 @@ _EXPLANATIONS = {
     Fallback.LEDGER_DAMAGED: "replay or copy the whole ledger, because the local copy is damaged",
     Fallback.NO_SNAPSHOT: "replay the whole ledger, because no usable snapshot was found",
     Fallback.COMPARISON_FAILED: "compare all ledger files first, because an earlier try failed without that",
+    Fallback.NOT_DEFERRED: "compare all ledger files first, for the reason in status.attempt.candidates[].deferral",
     Fallback.NEW_VOLUME: "copy the whole ledger to a new volume",
 }
 
@@ -40,6 +42,7 @@ def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None
         Fallback.LEDGER_DAMAGED: (survey and not survey.sound) or (reused and is_known_damaged(reused)),
         Fallback.NO_SNAPSHOT: report and report.snapshot is None,
         Fallback.COMPARISON_FAILED: candidate and candidate.compares_first,
+        Fallback.NOT_DEFERRED: names.comparer(record.name) in context.observation.pods,
         Fallback.NEW_VOLUME: reused and not reused.lineage,
     }
     return next((fallback for fallback in applies if applies[fallback]), None)

@@ -9,6 +9,7 @@ from ccf_operator.domain.effects import ScrubVolume
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.steps.service import update_ledger_checks
+from ccf_operator.model.labels import WHOLE_SCRUB
 from ccf_operator.render.helper_pods import scrubber_pod
 from unit.domain.given import at, attempt, candidate, spec, terminated
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, scrubber
@@ -96,3 +97,11 @@ def test_growth_during_a_full_scrub_is_verified_immediately():
 def test_incremental_scrubs_do_not_postpone_the_oldest_full_scrub():
     status = network(check(), check(at=at(600), whole_at=at(-HOUR)))
     assert changes(status, after=HOUR) == [ScrubVolume("b", whole=True)]
+
+
+def test_deferred_volume_is_scrubbed_incrementally_until_its_full_scrub_can_start():
+    status = network(check(), check(whole_at=None, up_to="2.50", ledger_bytes=1000), committed=500)
+    status.volumes[1].deferred_generation = 0
+    full_scrub = scrubber(labels={**scrubber().labels, WHOLE_SCRUB: "true"})
+    assert changes(status, full_scrub, after=600) == [ScrubVolume("b")]
+    assert changes(status, after=1) == [ScrubVolume("b", whole=True)]

@@ -28,7 +28,7 @@ from unit.domain.given import (
 DAMAGED = LedgerCheck(at=START, generation=0, damage="A file has changed.")
 
 
-def explain(*, least=10, snapshot=12, committed=20, storage=None, tried=None, joins_on=None, serving=False):
+def explain(*, least=10, snapshot=12, committed=20, storage=None, tried=None, joins_on=None, serving=False, helpers=()):
     """Return the fallback of a staged candidate, or of a joiner on the volume `joins_on`, and the sentences."""
     command = Command.JOIN if joins_on else Command.RECOVER
     history = LedgerHistory(least_snapshot=least)
@@ -40,7 +40,7 @@ def explain(*, least=10, snapshot=12, committed=20, storage=None, tried=None, jo
         high_water_mark=HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START),
     )
     report = json.dumps({**json.loads(stage_message("2.20")), "snapshot": snapshot})
-    pods = {"r-a": pod("r-a", stage=ended_container(0, message=report))}
+    pods = {"r-a": pod("r-a", stage=ended_container(0, message=report))} | {name: pod(name) for name in helpers}
     ctx = context(known, pods=pods, spec=spec(snapshots={"txCount": 10}, storage=storage or {}))
     node.fallback = fallback_of(ctx, node)
     return node.fallback, describe_fallbacks(known)
@@ -57,6 +57,7 @@ def explain(*, least=10, snapshot=12, committed=20, storage=None, tried=None, jo
         ({"least": None, "tried": {"failed_snapshot": 12}}, Fallback.SNAPSHOT_FAILED),
         ({"least": None, "storage": {"accessMode": "ReadWriteOncePod"}}, Fallback.EXCLUSIVE_VOLUME),
         ({"tried": {"compares_first": True}}, Fallback.COMPARISON_FAILED),
+        ({"helpers": ["r-a-compare"]}, Fallback.NOT_DEFERRED),
         ({"joins_on": volume("v-a")}, None),
         ({"joins_on": volume("v-a", ())}, Fallback.NEW_VOLUME),
         ({"joins_on": volume("v-a", check=DAMAGED)}, Fallback.LEDGER_DAMAGED),

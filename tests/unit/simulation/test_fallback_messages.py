@@ -1,0 +1,24 @@
+from __future__ import annotations
+
+from ccf_operator.api.ccf_settings import Snapshots
+from unit.simulation.scenarios import (
+    assert_writes_commit,
+    has_winner,
+    heal_and_assert_healthy,
+    kill,
+    opened,
+    reconcile_until,
+)
+
+
+def test_full_replay_is_explained_until_the_service_opens() -> None:
+    history = opened()
+    assert_writes_commit(history, writes=10)
+    history.pass_time(60)
+    history.reconcile()
+    kill(history)
+    history.spec = history.spec.model_copy(update={"snapshots": Snapshots(tx_count=10)})
+    reconcile_until(history, lambda: has_winner(history))
+    assert "no usable snapshot" in history.status.message
+    heal_and_assert_healthy(history)
+    assert not any(record.fallback for record in history.status.live_nodes())

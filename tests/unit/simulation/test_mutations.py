@@ -1868,10 +1868,10 @@ MUTATIONS = (
     Mutation(
         16,
         "the second copy is surplus before the comparison",
-        "domain.cluster.surplus_volumes._are_nodes_sufficient",
+        "domain.membership.surplus_volumes._are_nodes_sufficient",
         lambda _context: True,
         UnitTest(
-            "domain.cluster.test_surplus_volumes",
+            "domain.membership.test_surplus_volumes",
             "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
             {"why": "comparison pending"},
         ),
@@ -1879,10 +1879,10 @@ MUTATIONS = (
     Mutation(
         16,
         "a branch that was not chosen is surplus",
-        "domain.cluster.surplus_volumes._is_redundant",
+        "domain.membership.surplus_volumes._is_redundant",
         lambda context, volume: not any(context.status.nodes_on_volume(volume.name)),
         UnitTest(
-            "domain.cluster.test_surplus_volumes",
+            "domain.membership.test_surplus_volumes",
             "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
             {"why": "another branch"},
         ),

@@ -12,7 +12,6 @@ from ccf_operator.domain.archive.memory import memory_changes
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.cluster.expansion import expansion_changes
 from ccf_operator.domain.cluster.owner_references import missing_owner_references
-from ccf_operator.domain.cluster.surplus_volumes import needed_volume_records, surplus_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.draft import Draft
@@ -27,6 +26,7 @@ from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
+from ccf_operator.domain.membership.surplus_volumes import needed_volume_records, surplus_volumes
 from ccf_operator.domain.network_deletion import termination_changes
 from ccf_operator.domain.nodes.image_probe import probe_changes
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy

@@ -7,8 +7,8 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.claims import find_unused_claims
 from ccf_operator.domain.cluster.deletions import Deletion
-from ccf_operator.domain.cluster.surplus_volumes import find_surplus_claims
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.membership.surplus_volumes import find_surplus_claims
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )

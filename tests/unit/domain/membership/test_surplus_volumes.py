@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.api.node_status import Backfill
 from ccf_operator.api.service_status import QuorumStatus, Verdict
-from ccf_operator.domain.cluster.surplus_volumes import MAX_LISTED, find_surplus_claims, needed_volume_records
+from ccf_operator.domain.membership.surplus_volumes import MAX_LISTED, find_surplus_claims, needed_volume_records
 from ccf_operator.domain.observation import PersistentVolumeView
 from unit.domain.given import attempt, claim, configuration, context, pod, record, spec, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, check, network
@@ -40,7 +40,7 @@ def test_redundant_volume_is_surplus_and_is_forgotten_after_its_deletion():
 NEEDED = {
     "possibly opened": {"spare": {"possibly_opened": [1]}},
     "another branch": {"spare": {"service": "earlier"}},
-    "node on record": {"nodes": [*NODES, record("s", ended=terminated())]},
+    "recorded node": {"nodes": [*NODES, record("s", ended=terminated())]},
     "member without a record": {"configuration": configuration("a", "b", "s")},
     "attempt": {"attempt": attempt()},
     "no quorum": {"quorum": QuorumStatus(verdict=Verdict.LOST)},

@@ -10,14 +10,15 @@ from datetime import datetime, timedelta
 from functools import cache
 
 from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.observation import ContainerView
 from ccf_operator.model import labels
 from unit.simulation.ccf_model import digest
+from unit.simulation.deferred_history import ScrubbedHistory, ScrubbedKubernetes
 from unit.simulation.kubernetes_model import STORAGE_CLASSES, Machine
 from unit.simulation.scenarios import has_winner, names
-from unit.simulation.zones import ZonedHistory, ZonedKubernetes, _accepts_pods
+from unit.simulation.zones import ZonedHistory, ZonedKubernetes
 
-DETACH_TIME = timedelta(seconds=10)
-ATTACH_TIME = timedelta(seconds=15)
+_KILLED_BY_REBOOT = 255
 
 
 @dataclass
@@ -36,6 +37,10 @@ class CloudKubernetes(ZonedKubernetes):
 
     pods_per_host = 3
     """`init` requests one CPU for each node, so three fit on a host with four CPUs. Helper pods always fit."""
+    detach_time = timedelta(seconds=10)
+    attach_time = timedelta(seconds=15)
+    read_time = timedelta(0)
+    """How long a helper pod reads its volume."""
 
     def __init__(self, ccf, zones, key=labels.ZONE):
         super().__init__(ccf, zones, key)
@@ -46,6 +51,7 @@ class CloudKubernetes(ZonedKubernetes):
         self.removed: set[str] = set()
         """The hosts whose VMs were deleted. They never return."""
         self._helper_hosts: dict[str, str] = {}
+        self._helper_starts: dict[str, datetime] = {}
         self._now = None
 
     # Hosts
@@ -65,10 +71,17 @@ class CloudKubernetes(ZonedKubernetes):
         self.power_off(name, unsynced=unsynced)
         self.declare_host_lost(name, deleted=True, lingers=False)
         self.removed.add(name)
+        # Random events select among the first hosts.
+        self.machines = dict(sorted(self.machines.items(), key=lambda item: item[0] in self.removed))
 
     def power_on(self, name, **options):
-        if name not in self.removed:
-            super().power_on(name, **options)
+        if name in self.removed or self.machines[name].on:
+            return
+        super().power_on(name, **options)
+        for scanner in self.scanners.values():
+            if self._is_reading(scanner) and self._helper_hosts[scanner.uid] == name:
+                scanner.found = "a part of the progress log"
+                scanner.exit_code = _KILLED_BY_REBOOT
 
     def readmit_host(self, name):
         if name not in self.removed:
@@ -78,7 +91,7 @@ class CloudKubernetes(ZonedKubernetes):
 
     def _hosts_for(self, claim):
         zone = self.zone(claim.machine) if claim.machine is not None else None
-        return [name for name in self.hosts(zone) if _accepts_pods(self.machines[name])]
+        return [host.name for host in self.host_views() if host.schedulable and zone in (None, host.domain(self.key))]
 
     def _schedule(self, pod):
         claim = self.claims.get(pod.volume)
@@ -96,6 +109,7 @@ class CloudKubernetes(ZonedKubernetes):
         if feasible:
             pod.machine = min(feasible, key=lambda host: (self._penalties(terms, host), load[host]))
             claim.machine = claim.machine or pod.machine
+            claim.affinity = ({self.key: frozenset({self.zone(pod.machine)})},)
 
     def _helper_host(self, scanner, claim):
         """A helper pod runs alongside the node that uses its volume, or else on any host in the zone."""
@@ -103,9 +117,11 @@ class CloudKubernetes(ZonedKubernetes):
             hosts = [pod.machine for pod in self._writers(scanner.volume)] or self._hosts_for(claim)
             if hosts:
                 self._helper_hosts[scanner.uid] = hosts[0]
-        host = self._helper_hosts.get(scanner.uid)
-        is_mounted = host is not None and scanner.found is None and self._attach(scanner.volume, host)
-        return self.machines[host] if is_mounted else None
+        host = self.machines.get(self._helper_hosts.get(scanner.uid))
+        if host is None or not host.works or scanner.found is not None or not self._attach(scanner.volume, host.name):
+            return None
+        started_at = self._helper_starts.setdefault(scanner.uid, self._now)
+        return host if self._now - started_at >= self.read_time else None
 
     # Disks
 
@@ -117,7 +133,7 @@ class CloudKubernetes(ZonedKubernetes):
                 del self.scanners[name]
         for volume, attachment in list(self.attachments.items()):
             is_held = self._is_held(volume, self.machines[attachment.host])
-            attachment.detached_at = None if is_held else attachment.detached_at or now + DETACH_TIME
+            attachment.detached_at = None if is_held else attachment.detached_at or now + self.detach_time
             if volume not in self.claims or (not is_held and attachment.detached_at <= now):
                 del self.attachments[volume]
         super().tick(now)
@@ -135,7 +151,7 @@ class CloudKubernetes(ZonedKubernetes):
     def _attach(self, volume, host):
         """Begin to attach a disk if it is free, and return whether the host can mount it."""
         if volume in self.claims and volume not in self.attachments:
-            self.attachments[volume] = Attachment(host, self._now + ATTACH_TIME)
+            self.attachments[volume] = Attachment(host, self._now + self.attach_time)
             self.moves += self.claims[volume].machine != host
             self.claims[volume].machine = host
         attachment = self.attachments.get(volume)
@@ -167,10 +183,34 @@ class CloudKubernetes(ZonedKubernetes):
         for name, scanner in self.scanners.items():
             if host := self._helper_hosts.get(scanner.uid):
                 views[name] = replace(views[name], machine=host, unschedulable=None)
+            if scanner.exit_code == _KILLED_BY_REBOOT:
+                killed = replace(views[name].scanner.terminated, reason="Unknown", finished_at=self._now)
+                views[name] = replace(views[name], phase="Failed", scanner=ContainerView(terminated=killed))
+            elif self._is_reading(scanner):
+                running = ContainerView(running=True, started_at=self._helper_starts[scanner.uid])
+                views[name] = replace(views[name], phase="Running", scanner=running)
         return views
 
+    def _is_reading(self, scanner):
+        return scanner.found is None and scanner.uid in self._helper_starts
+
     def outline(self):
-        return [*super().outline(), (self.seconds_until_a_disk_is_ready(),)]
+        is_busy = self.seconds_until_a_disk_is_ready() or any(map(self._is_reading, self.scanners.values()))
+        return [*super().outline(), (is_busy and self._now,)]
+
+
+class LongLedgerKubernetes(CloudKubernetes, ScrubbedKubernetes):
+    """Ledgers take time to read and have snapshots, so that their comparison can be deferred."""
+
+    read_time = timedelta(seconds=4)
+
+    def __init__(self, ccf, zones):
+        super().__init__(ccf, zones)
+        self.has_long_ledgers = True
+
+
+class CloudHistory(ZonedHistory, ScrubbedHistory):
+    """A network with an operator member, whose backfill pods run."""
 
 
 def _has_started(pod):
@@ -179,20 +219,20 @@ def _has_started(pod):
 
 
 @cache
-def _production_network(zones):
-    history = ZonedHistory(3, zones, hostSpread="Required")
+def _production_network(zones, model):
+    history = CloudHistory(3, zones, hostSpread="Required")
     storage = type(history.spec.storage)(durability="Synchronous")
     history.spec = history.spec.model_copy(update={"storage": storage, "recovery": type(history.spec.recovery)()})
-    history.cluster = CloudKubernetes(history.ccf, zones)
+    history.cluster = model(history.ccf, zones)
     history.cluster.settings = history.spec.pods
     history.run_to_completion()
     assert history.is_healthy(), history.status.message
     return history
 
 
-def production_network(zones="abca"):
+def production_network(zones="abca", model=CloudKubernetes):
     """Return an open network of three nodes with synchronous writes. `zones` has the zone of each host."""
-    return copy.deepcopy(_production_network(zones))
+    return copy.deepcopy(_production_network(zones, model))
 
 
 def try_to_drain(history, host, passes):
@@ -248,13 +288,13 @@ def time_until_winner(history, limit):
     return None
 
 
-def with_leftover_volumes(count, zones="abca"):
+def with_leftover_volumes(count, zones="abca", model=CloudKubernetes):
     """Return a production network with `count` more volumes, as pool upgrades under release 0.3.0 left them.
 
     They are older than the current volumes, their nodes are retired, and their hosts are deleted. The operator has not
     reconciled since. To save time, they are copies of the volumes that one upgrade leaves.
     """
-    history, originals = copy.deepcopy(_upgraded_without_reuse(zones))
+    history, originals = copy.deepcopy(_upgraded_without_reuse(zones, model))
     history.status.volumes[:0] = [
         _add_leftover(history, _FIRST_LEFTOVER + index, *originals[index % len(originals)]) for index in range(count)
     ]
@@ -267,9 +307,9 @@ _FIRST_CURRENT = 500
 
 
 @cache
-def _upgraded_without_reuse(zones):
+def _upgraded_without_reuse(zones, model):
     """Upgrade the pool, and take each volume away as soon as it is spare. Return the history and those volumes."""
-    history = production_network(zones)
+    history = production_network(zones, model)
     history.status.counters.next_node = history.status.counters.next_volume = _FIRST_CURRENT
     originals = []
     for host in history.cluster.hosts():

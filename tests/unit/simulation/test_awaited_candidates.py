@@ -64,6 +64,15 @@ def test_unschedulable_candidates_are_awaited_while_a_loss_is_possible():
     assert [candidate.result for candidate in history.status.attempt.candidates].count(None) == 2
 
 
+def test_hung_candidates_time_out_while_a_loss_is_possible():
+    history = opened()
+    crash(history)
+    reconcile_until(history, lambda: len(history.processes()) == 3)
+    freeze_candidates(history, *history.cluster.claims)
+    time_until_winner(history, timedelta(minutes=12))
+    assert {candidate.result for candidate in history.status.attempt.candidates} == {CandidateResult.TIMED_OUT}
+
+
 def with_slow_candidate():
     """Return a recovery and its candidate that stays in the init container."""
     history = opened()

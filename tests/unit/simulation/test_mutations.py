@@ -858,7 +858,7 @@ MUTATIONS = (
         "a candidate that hangs is waited for",
         "domain.recovery.results.judge_deadlines",
         _return_none,
-        scenarios.a_candidate_hangs,
+        UnitTest("simulation.test_awaited_candidates", "test_hung_candidates_time_out_while_a_loss_is_possible"),
     ),
     Mutation(
         5,

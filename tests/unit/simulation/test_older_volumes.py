@@ -80,7 +80,7 @@ def test_best_older_ledger_is_offered_although_the_candidates_do_not_fit_togethe
 
 
 def test_older_candidates_give_way_when_capacity_returns():
-    history = with_leftover_volumes(6, "abc")
+    history = with_leftover_volumes(3, "abc")
     history.settle()
     history.cluster.pods_per_host = 0
     current = current_volumes(history)
@@ -89,9 +89,9 @@ def test_older_candidates_give_way_when_capacity_returns():
     assert candidates(history).keys() > current
     history.cluster.pods = dict(sorted(history.cluster.pods.items(), key=lambda item: item[1].volume in current))
     history.cluster.pods_per_host = 1
-    history.cluster.full = set(history.cluster.hosts("a"))
-    assert time_until_winner(history, timedelta(minutes=15))
-    assert history.status.attempt.possible_loss == []
+    history.cluster.full = set(history.cluster.hosts()) - set(history.cluster.hosts("a"))
+    time_until_winner(history, timedelta(minutes=15))
+    assert best_candidate(history.status.attempt).volume in current
 
 
 def test_standing_approval_does_not_need_an_older_volume():

@@ -48,6 +48,11 @@ class Terminated:
     message: str = ""
     finished_at: datetime | None = None
 
+    @property
+    def is_out_of_memory(self) -> bool:
+        """Whether the container exceeded its memory limit."""
+        return self.reason == "OOMKilled"
+
 
 @dataclass(frozen=True)
 class ContainerView:

@@ -11,7 +11,6 @@ from enum import Enum, auto
 
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain.helper_pods.policy import MIN_BYTES_PER_HOUR, POLICIES, Kind, Policy, resolve
-from ccf_operator.domain.nodes.termination import OUT_OF_MEMORY
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, Terminated
 
 _KILLED_EXIT_CODES = frozenset({137, 143, 255})
@@ -62,7 +61,7 @@ class Outcome:
     @property
     def is_interrupted(self) -> bool:
         """Whether the pod was stopped externally, which shows nothing about its volume."""
-        is_out_of_memory = self.exit is not None and self.exit.reason == OUT_OF_MEMORY
+        is_out_of_memory = self.exit is not None and self.exit.is_out_of_memory
         return self.cause in (Cause.KILLED, Cause.REJECTED, Cause.DELETED) and not is_out_of_memory
 
     @property
@@ -100,7 +99,7 @@ def classify(
 
 def describe_exit(ended: Terminated, max_length: int) -> str:
     """Return the end of a container's termination message or its exit code. A killed one leaves only its log."""
-    if ended.reason == OUT_OF_MEMORY:
+    if ended.is_out_of_memory:
         return "The container exceeded its memory limit. Raise it in spec.pods.helperResources."
     message = "" if ended.exit_code in _KILLED_EXIT_CODES else ended.message[-max_length:]
     return message or f"The container exited with code {ended.exit_code}."

@@ -418,7 +418,9 @@ def _last_check(status: NetworkStatus, scrub: ScrubVolume) -> tuple[float, str]:
     """Return a sort key: the Unix time of the last such scrub of the volume, then the node's name to break ties."""
     record = status.node(scrub.node)
     check = present_check(status, record) if record is not None else None
-    last = check and (check.whole_at if scrub.whole and not (check.problem or check.interruptions) else check.at)
+    if check is None:
+        return 0.0, scrub.node
+    last = check.whole_at if scrub.whole and not (check.problem or check.interruptions) else check.at
     return last.timestamp() if last is not None else 0.0, scrub.node
 
 

@@ -217,7 +217,7 @@ def _by_report(
         never_ran=never_ran,
         message=report.message[-MESSAGE_LIMIT:] or None,
         disk_kept=disk_kept,
-        out_of_memory=report.reason == OUT_OF_MEMORY,
+        out_of_memory=report.is_out_of_memory,
     )
 
 

@@ -28,7 +28,8 @@ def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None
     least = least_snapshot(status, context.spec)
     report = stage_report(context.pod(record))
     survey = report.survey if report is not None else None
-    end = status.high_water_mark.tx_id if status.high_water_mark is not None else survey and survey.last_signed
+    surveyed = survey.last_signed if survey is not None else None
+    end = status.high_water_mark.tx_id if status.high_water_mark is not None else surveyed
     has_started = record.serving or record.joined_at is not None or record.command is Command.START
     if (has_started and not record.backfill) or end is None or end.seqno < (least or context.spec.snapshots.tx_count):
         return None

@@ -86,6 +86,7 @@ def test_older_candidates_give_way_when_capacity_returns():
     current = current_volumes(history)
     crash(history)
     assert time_until_winner(history, timedelta(minutes=45)) is None
+    history.settle()
     assert candidates(history).keys() > current
     history.cluster.pods = dict(sorted(history.cluster.pods.items(), key=lambda item: item[1].volume in current))
     history.cluster.pods_per_host = 1

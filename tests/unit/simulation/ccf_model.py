@@ -203,9 +203,14 @@ class Process:
 
     def active(self) -> list[tuple[int, frozenset[str]]]:
         """Return the configurations that need a quorum, according to this node's log."""
-        found = configurations(self.log)
-        committed = [c for c in found if c[0] <= self.commit]
-        return [*committed[-1:], *(c for c in found if c[0] > self.commit)]
+        log = self.log
+        found: list[tuple[int, frozenset[str]]] = []
+        for seqno in range(len(log), 0, -1):
+            if (nodes := log[seqno - 1].nodes) is not None:
+                found.insert(0, (seqno, nodes))
+                if seqno <= self.commit:
+                    break
+        return found
 
     def nodes(self) -> frozenset[str]:
         return self.active()[-1][1] if self.active() else frozenset()
@@ -265,10 +270,11 @@ class Ccf:
     def group(self, process: Process) -> list[Process]:
         """Return the processes of the same service that `process` can reach, including itself."""
         key = service_of(process.log)
+        nodes = process.nodes()
         return [
             p
             for p in self.processes.values()
-            if p.runs and p.side == process.side and (service_of(p.log) == key or p.node_id in process.nodes())
+            if p.runs and p.side == process.side and (p.node_id in nodes or service_of(p.log) == key)
         ]
 
     def leader(self, key: str | None) -> Process | None:
@@ -489,12 +495,12 @@ class Ccf:
         """
         committed = process.log[: process.commit]
         found = configurations(committed)
-        marked = frozenset[str]()
+        marked = set[str]()
         for (_, before), (seqno, nodes) in pairwise(found):
-            later = any(e.nodes is not None or e.elected for e in committed[seqno:])
+            later = seqno < found[-1][0] or any(e.elected for e in committed[seqno:])
             if committed[seqno - 1].service is None or later:
                 marked |= before - nodes
-        return marked - (found[-1][1] if found else frozenset()) - self._rows_gone(process)
+        return frozenset(marked) - (found[-1][1] if found else frozenset()) - self._rows_gone(process)
 
     def _rows_gone(self, process: Process) -> frozenset[str]:
         """Return the deleted rows that a node knows of. A removed node receives no more updates."""

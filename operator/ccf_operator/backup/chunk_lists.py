@@ -18,8 +18,9 @@ from pydantic import AfterValidator, FailFast, Field, PlainSerializer, PlainVali
 
 from ccf_operator.api.base import ApiModel
 from ccf_operator.backup.stored_files import StoredFile
-from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, ledger_file
+from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, named_file
 
+_NO_DIRECTORY = Path()
 _BLOCK_BYTES = 64 << 10
 _VERSION_1 = b'{\n "version": 1,\n'
 _LIST_START = b'\n "chunks": [\n'
@@ -35,9 +36,8 @@ def _plain_name(name: str) -> str:
 
     Raises ValueError for any other name, such as a path, because a restore creates a file with this name.
     """
-    path = Path(name)
-    file = ledger_file(path)
-    if path.name != name or not ((file is not None and file.settled) or SNAPSHOT_NAME.fullmatch(name)):
+    file = named_file(_NO_DIRECTORY, name)
+    if not ((file is not None and file.settled) or SNAPSHOT_NAME.fullmatch(name)):
         raise ValueError(f"{name!r} is not the name of a committed ledger file or a snapshot")
     return name
 
@@ -97,7 +97,7 @@ def split(pieces: Iterable[bytes]) -> tuple[bytes, ChunkList]:
         text += piece
         while text.startswith(_VERSION_1) and (start := text.find(_LIST_START) + len(_LIST_START)) > len(_LIST_START):
             end = text.find(_ROW_END, start + _BLOCK_BYTES, start + 2 * _BLOCK_BYTES)
-            if end < 0 or _LIST_END in (rows := text[start : end + 1]):
+            if end < 0 or _LIST_END in (rows := bytes(text[start : end + 1])):
                 break
             key = hashlib.sha256(rows).digest()
             block = _blocks_in_use.get(key) or _Block(_FILES.validate_json(b"[%b]" % rows))

@@ -25,7 +25,7 @@ FULL_VERIFICATION_INTERVAL = timedelta(days=1)
 class _FileCount(VerifiedFiles):
     """Only counts the files of a survey, because a manifest already lists them."""
 
-    def __getitem__(self, index: Any) -> _FileCount:
+    def __getitem__(self, index: Any) -> Any:
         return _FileCount([], len(range(len(self))[index]))
 
     def plus(self, file: VerifiedFile) -> _FileCount:

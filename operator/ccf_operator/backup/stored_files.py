@@ -6,10 +6,9 @@ import struct
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, MutableMapping
 from datetime import UTC, datetime
-from typing import NamedTuple, Self
+from typing import NamedTuple, Self, cast
 
-_DIGEST = 32
-_ROW = struct.Struct(f"{_DIGEST}sQd")
+_ROW = struct.Struct("32sQd")
 
 
 class StoredFile(bytes):
@@ -21,10 +20,10 @@ class StoredFile(bytes):
         """Pack the fields into one object."""
         return super().__new__(cls, bytes.fromhex(digest + end) + size.to_bytes(8) + name.encode())
 
-    digest = property(lambda self: self[:32].hex())
-    end = property(lambda self: self[32:64].hex())
-    size = property(lambda self: int.from_bytes(self[64:72]))
-    name = property(lambda self: self[72:].decode())
+    digest = cast(str, property(lambda self: self[:32].hex()))
+    end = cast(str, property(lambda self: self[32:64].hex()))
+    size = cast(int, property(lambda self: int.from_bytes(self[64:72])))
+    name = cast(str, property(lambda self: self[72:].decode()))
 
 
 class StoredObject(NamedTuple):

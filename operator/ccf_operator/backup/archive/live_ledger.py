@@ -33,7 +33,9 @@ class LiveLedger:
         self.snapshot_directories = snapshot_directories(volume, generations)
         self._directory = directories[-1]
         self._watch = DirectoryWatch(self._directory)
-        self._names = set(os.listdir(self._directory))
+        committed = (name for name in os.listdir(self._directory) if name.endswith(".committed"))
+        self._last_committed = max(((len(name), name) for name in committed), default=(0, ""))
+        self._names = self._list()
         lineage = read_lineage(directories)
         self.files: dict[int, LedgerFile] = {}
         """The longest file that starts at each seqno."""
@@ -41,6 +43,11 @@ class LiveLedger:
             self._add(file)
         self._read_to = (0, 0, FILE_HEADER)
         """The first seqno of the last file read, and the seqno and the offset at which that read ended."""
+
+    def _list(self) -> set[str]:
+        """Return the names without those that were committed at the start. CCF commits files in order."""
+        names = os.listdir(self._directory)
+        return {name for name in names if (len(name), name) > self._last_committed or not name.endswith(".committed")}
 
     def _add(self, file: LedgerFile) -> None:
         known = self.files.get(file.first)
@@ -54,7 +61,7 @@ class LiveLedger:
     def refresh(self) -> None:
         """Notice new, renamed and deleted files. Only changed names are parsed, because there can be very many."""
         if (changes := self._watch.changes()) is None:
-            names = set(os.listdir(self._directory))
+            names = self._list()
             changes = {name: name in names for name in names ^ self._names}
         for name, exists in sorted(changes.items(), key=lambda change: change[1]):
             (self._names.add if exists else self._names.discard)(name)

@@ -267,7 +267,9 @@ class Backups:
                     intact, damaged = verification_results(backup.spec, earlier)
                     backup = replace(backup, base=base, intact=intact, damaged=damaged)
                 awaited = await _seqno_to_await(status) or recovery_seqno(status)
-                return copier_pod(spec, network, self.image, node, backup, awaited, status.service.versions)
+                return copier_pod(
+                    spec, network, self.image, node, backup, awaited, status.service.versions, status.volumes
+                )
             case TakeSnapshot(volume):
                 return backup_snapshot(network, volume, backup)
             case StartVerifier(pod):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -13,6 +13,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract import layout
 from ccf_operator.contract.archive import ArchiveOrder, Task
 from ccf_operator.contract.backup_listing import dump_location
@@ -28,6 +29,7 @@ from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.domain.store_location import location
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.model.quantities import to_bytes
 from ccf_operator.render.backup_storage import STORE, identity_labels, service_account, store_volume
 from ccf_operator.render.claim import claim
 from ccf_operator.render.helper_pod_builder import (
@@ -38,11 +40,14 @@ from ccf_operator.render.helper_pod_builder import (
     read_only,
     read_only_ledger_volume,
 )
+from ccf_operator.render.helper_resources import LONG_LEDGER_LIMITS
 from ccf_operator.render.scheduling import follower_terms
 from ccf_operator.render.volume_snapshot import data_source, volume_snapshot
 
 SCRATCH = "/scratch"
 """The mount path for downloaded ledger chunks."""
+
+LONG_LEDGER_FILES = 100_000
 
 _NO_NODES: Mapping[str, Any] = {"image": "", "members": [], "constitution": None}
 """Placeholders for the required fields of a network spec. No helper pod reads them."""
@@ -71,6 +76,7 @@ def copier_pod(
     backup: BackupOrder,
     awaited_seqno: int | None = None,
     versions: LedgerVersions | None = None,
+    volumes: Sequence[VolumeRecord] = (),
 ) -> dict[str, Any]:
     """Return the copier pod, which runs alongside `node` and mounts its volume read-only.
 
@@ -105,7 +111,7 @@ def copier_pod(
         network,
         name=names.copier(uid, backup.status.attempts),
         role=labels.Role.COPIER,
-        container=_container(image, "copy", order, *_VOLUME, *_SCRATCH, *_STORE),
+        container=_container(image, "copy", order, *_VOLUME, *_SCRATCH, *_STORE) | _sized_for(spec, volumes),
         volumes=[
             read_only_ledger_volume(node.volume),
             _scratch_volume(spec),
@@ -232,7 +238,8 @@ def archive_task_pod(
         network,
         name=run.pod,
         role=labels.Role.RESTORER if follows else labels.Role.COPIER,
-        container=operator_container(image, arguments, module="backup"),
+        container=operator_container(image, arguments, module="backup")
+        | _sized_for(spec, status.volumes if order.volume else ()),
         volumes=volumes,
         alongside=status.node(order.node) if order.node is not None else None,
         service_account=service_account(destination),
@@ -242,6 +249,13 @@ def archive_task_pod(
     if follows and not spec.is_confidential:
         pod["spec"] |= follower_terms(network, spec.pods)
     return pod
+
+
+def _sized_for(spec: CCFNetworkSpec, volumes: Sequence[VolumeRecord]) -> dict[str, Any]:
+    """Return the container fields that raise the memory limit if a scrub has found a very long ledger."""
+    size = max((volume.check.ledger_bytes or 0 for volume in volumes if volume.check), default=0)
+    chunk = to_bytes(spec.ledger.chunk_size.upper().removesuffix("B").replace("K", "k"))
+    return {"resources": {"limits": LONG_LEDGER_LIMITS}} if chunk and size > LONG_LEDGER_FILES * chunk else {}
 
 
 def _writable_ledger(volume: str) -> Volume:

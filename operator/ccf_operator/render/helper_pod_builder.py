@@ -16,7 +16,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
-from ccf_operator.render.helper_resources import LimitRanges, helper_resources
+from ccf_operator.render.helper_resources import LONG_LEDGER_LIMITS, LimitRanges, helper_resources
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.pod import TERMINATION_LOG, confined, pod_security
 
@@ -99,13 +99,14 @@ def fitted(
 
     `pods` is None if the pod has no network. With `like_nodes`, any kind of pod gets the resources of the nodes.
     """
+    [container] = manifest["spec"]["containers"]
     resources = helper_resources(
         pods.resources if pods is not None else {},
         pods.helper_resources if pods is not None else None,
         limit_ranges,
         like_nodes=like_nodes or manifest["metadata"]["labels"][labels.ROLE] in _SIZED_LIKE_NODES,
+        long_ledger=LONG_LEDGER_LIMITS.items() <= container.get("resources", {}).get("limits", {}).items(),
     )
-    [container] = manifest["spec"]["containers"]
     return {**manifest, "spec": {**manifest["spec"], "containers": [{**container, "resources": resources}]}}
 
 

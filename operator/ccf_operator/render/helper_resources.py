@@ -37,6 +37,9 @@ class _Amounts:
 
 _SMALL = {_CPU: _Amounts(10, 2000), _MEMORY: _Amounts(64 * _MI, 256 * _MI), _STORAGE: _Amounts(64 * _MI)}
 
+LONG_LEDGER_LIMITS = {_MEMORY: "512Mi"}
+"""A container that is rendered with these limits keeps them instead of the small ones, as far as LimitRanges allow."""
+
 _SIDECAR = {_CPU: 50, _MEMORY: 32 * _MI, _STORAGE: 16 * _MI}
 
 _LARGEST_CPU_REQUEST = 100
@@ -59,6 +62,7 @@ def helper_resources(
     limit_ranges: LimitRanges = (),
     *,
     like_nodes: bool = False,
+    long_ledger: bool = False,
 ) -> dict[str, dict[str, str]]:
     """Return the resources of a helper pod's container.
 
@@ -77,6 +81,8 @@ def helper_resources(
             chosen[name] = _Amounts(amount, amount)
         else:
             wanted = node if like_nodes else _small(name, node, constrained=name in constrained)
+            if long_ledger and name == _MEMORY and not like_nodes:
+                wanted = _Amounts(wanted.request, _amounts({"limits": LONG_LEDGER_LIMITS}, name).limit)
             ceiling = _least(_LARGEST_CPU_REQUEST, node.request or None) if name == _CPU and not like_nodes else None
             chosen[name] = _fit(wanted, _amounts(given, name), bounds, ceiling)
     return _as_resources(chosen)

@@ -6,6 +6,7 @@ from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import HighWaterMark, Participation
 from ccf_operator.api.site_status import SiteStatus
+from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.archive import ArchiveOrder, Task
 from ccf_operator.domain.archive.archiver import archiver_changes
 from ccf_operator.domain.archive.pods import archive_pod
@@ -15,6 +16,7 @@ from ccf_operator.domain.observation import ArchiveView, ContainerView, RefusedE
 from ccf_operator.domain.steady_state import steady_network
 from ccf_operator.model.names import OPERATOR_PORT, NetworkRef
 from ccf_operator.render.backup_pods import archive_task_pod
+from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from unit.domain import given
 from unit.domain.archive.given_archive import ARCHIVE, BUCKET, task_pod
@@ -93,6 +95,27 @@ def test_result_of_a_pod_survives_an_operator_upgrade_but_does_not_count_for_ano
     same, other = (archive_pod(upgraded, Task.CLAIM, attempt=number) for number in (1, 2))
     assert (same.final.result, same.wanted.outdated) == ("Done", False)
     assert (other.final, other.wanted.outdated) == (None, True)
+
+
+@pytest.mark.parametrize(
+    ("gigabytes", "chunk_size", "maximum", "limit"),
+    [
+        (499, "5MB", "1Gi", "256Mi"),
+        (501, "5MB", "1Gi", "512Mi"),
+        (501, "50MB", "1Gi", "256Mi"),
+        (2, "10KB", "300Mi", "300Mi"),
+    ],
+)
+def test_memory_limit_grows_only_for_a_long_ledger_and_within_a_limit_range(gigabytes, chunk_size, maximum, limit):
+    of = network()
+    spec = of.spec.model_copy(deep=True)
+    spec.ledger.chunk_size = chunk_size
+    of.status.volumes[0].check = LedgerCheck.model_construct(ledger_bytes=gigabytes * 10**9)
+    create = archive_pod(of, Task.ARCHIVE, volume="v-b").wanted.create
+    pod = archive_task_pod(spec, NETWORK, "operator:1", create, create.destination, of.status)
+    limit_range = {"spec": {"limits": [{"type": "Container", "max": {"memory": maximum}}]}}
+    [container] = fitted(pod, spec.pods, [limit_range])["spec"]["containers"]
+    assert container["resources"]["limits"]["memory"] == limit
 
 
 @pytest.mark.parametrize("task", Task)

@@ -41,7 +41,23 @@ that entry, and the message names the limit. |
 | A checkpoint file | The checkpoint is ignored, and the ledger is verified from its first entry. |
 | A pod's report | The operator treats the pod as if it had left no report. |
 
-A backup pod has a memory limit of 256 MiB. It can run out of memory on a manifest that is within the limit above.
+## Largest supported ledger
+
+A ledger can have up to **200,000 files**. That is about **1 TB** with the default `spec.ledger.chunkSize` of 5MB, and
+10 TB with 50MB. A larger `chunkSize` affects only new files. Each snapshot also closes a file, so a ledger with
+frequent snapshots reaches the limit with fewer bytes. Backups and the archive fail at about 260,000 files, where a
+manifest exceeds its limit.
+
+Helpers were [measured](performance.md#many-ledger-files) with placeholder files, outside Kubernetes. No test has used
+1 TB of data, or 200,000 files with CCF or object storage.
+
+- Backup and archiver pods get a memory limit of 512Mi instead of 256Mi if the ledger is larger than 100,000 times
+  `chunkSize` when they start. If a smaller ledger has over 150,000 files, set that in `spec.pods.helperResources`.
+- Followers and restore pods use the nodes' resources. If you limit their memory, allow at least 512Mi.
+- Each backup lists all files and writes a complete manifest, of 50 MB at 200,000 files. A scheduled backup also
+  downloads every kept manifest twice. Use a [continuous archive](../operate/archive-and-standby.md) instead of frequent
+  backups.
+- A claim must download the archive's newest records within 20 seconds each. An index is as large as a manifest.
 """
 
 

@@ -47,6 +47,8 @@ PATIENCE = 120.0
 """The time in seconds that a joiner waits for a sender, excluding the time that a sender is connected."""
 IDLE_TIMEOUT = 30.0
 """The time in seconds without data after which a connection is closed."""
+LISTING_TIMEOUT = 120.0
+"""The same while the peer may be listing a long ledger."""
 _UNSYNCED = 16
 """The maximum number of received files that can be waiting to be synced to disk."""
 _LINE = 4096
@@ -123,6 +125,7 @@ def send(volume: Path, generation: int, token: str, address: tuple[str, int], sa
         context.wrap_socket(plain) as connection,
         connection.makefile("rwb") as stream,
     ):
+        connection.settimeout(LISTING_TIMEOUT)
         certificate = connection.getpeercert(binary_form=True) or b""
         message = _read_line(stream)
         if not _is_mac(message.get("mac"), token, _RECEIVER, certificate):
@@ -223,10 +226,12 @@ class Receiver:
         return False
 
     def _receive_from(self, plain: socket.socket, context: _Context, request: HistoryRequest, generation: Path) -> bool:
-        request = replace(request, after=last_contiguous_seqno(generation / HISTORY))
         with context.tls.wrap_socket(plain, server_side=True) as connection, connection.makefile("rwb") as stream:
+            request = replace(request, after=last_contiguous_seqno(generation / HISTORY))
             _write_line(stream, {"mac": _mac(self.token, _RECEIVER, context.certificate), **asdict(request)})
+            connection.settimeout(LISTING_TIMEOUT)
             message = _read_line(stream)
+            connection.settimeout(IDLE_TIMEOUT)
             if not _is_mac(message.get("mac"), self.token, _SENDER, context.certificate):
                 raise TransferFailed("The sender does not know the token for this transfer.")
             files, size = _number(message, "files"), _number(message, "bytes")

@@ -158,3 +158,26 @@ def test_older_volume_on_a_lost_host_delays_the_request_only_briefly():
         history.lose_claim(volume)
     reconcile_until(history, lambda: history.status.reason == "NothingRecovered", passes=100)
     assert candidates(history)[older] is CandidateResult.UNREACHABLE
+
+
+def test_adopted_leftover_volumes_get_neither_candidates_nor_joiners():
+    history = with_leftover_volumes(6)
+    history.settle()
+    current = current_volumes(history)
+    history.delete_and_apply()
+    history.settle()
+    history.make_requested_decision()
+    reconcile_until(history, lambda: history.status.attempt)
+    assert candidates(history).keys() == current
+    history.run_to_completion(decides=True)
+    assert current_volumes(history) == current
+
+
+def test_older_volume_is_read_if_a_ledger_names_a_node_without_a_record():
+    """After etcd is restored, neither the status nor the PVC shows that a later node has reused the volume."""
+    history, older = awaiting_approval()
+    context = ReadOnlyContext(history.observe(), history.status)
+    survey = best_candidate(context.attempt).survey
+    survey.configurations.append(["unknown"])
+    survey.configuration_seqnos.append(context.attempt.configuration_seqno + 1)
+    assert may_reduce_loss(context, history.status.volume(older))

@@ -2,11 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
-from unit.simulation.cloud import drain, production_network, replace_host, with_leftover_volumes
+from ccf_operator.model.labels import VOLUME_ANNOTATION
+from unit.simulation.cloud import (
+    drain,
+    lose_quorum,
+    production_network,
+    replace_host,
+    time_until_winner,
+    with_leftover_volumes,
+)
+from unit.simulation.scenarios import reconcile_until
+from unit.simulation.unattended_recovery import assert_reopens
 
 
 def used_volumes(history):
@@ -152,3 +164,51 @@ def test_volumes_of_the_previous_service_are_surplus_only_after_a_recovery_witho
     assert history.is_healthy()
     assert bool(history.status.service.approved_loss) == with_loss
     assert bool(surplus(history)) != with_loss
+    for volume in history.status.volumes:
+        volume.continued_by = None  # Release 0.3.0 did not record this, and gave every volume a candidate.
+        history.status.history[0].candidates.setdefault(volume.name, "Surpassed")
+    history.settle()
+    assert bool(surplus(history)) != with_loss
+
+
+def test_spare_that_missed_a_recovery_is_still_scrubbed():
+    history = with_spare_in_zone_a()
+    assert lose_quorum(history, timedelta(minutes=1))
+    history.run_to_completion()
+    (spare,) = set(history.cluster.claims) - used_volumes(history)
+    history.pass_time(86400)
+    began = history.now
+    run_for(history, 200)
+    check = history.status.volume(spare).check
+    assert check is not None
+    assert check.whole_at >= began
+    assert check.damage is None
+
+
+@pytest.mark.parametrize("is_newer", [False, True])
+def test_restored_surplus_pvc_blocks_a_recovery_only_if_it_is_ahead_of_the_status(is_newer):
+    history = with_leftover_volumes(4)
+    history.settle()
+    (name,) = surplus(history)
+    restored = replace(history.cluster.claims[name], uid="restored")
+    history.lose_claim(name)
+    history.settle()
+    assert history.status.volume(name) is None
+    annotation = json.loads(restored.annotations[VOLUME_ANNOTATION]) | ({"nextNode": 9000} if is_newer else {})
+    history.cluster.claims[name] = replace(restored, annotations={VOLUME_ANNOTATION: json.dumps(annotation)})
+    for node in list(history.status.live_nodes()):
+        history.kill(node.name)
+    assert (time_until_winner(history, timedelta(seconds=30)) is None) == is_newer
+
+
+@pytest.mark.parametrize("seconds", [10, 30])
+def test_recovery_is_unattended_while_a_joiner_moves_a_spare(seconds):
+    history = with_spare_in_zone_a()
+    nodes = list(history.status.live_nodes())
+    history.cluster.add_host("a")
+    history.cluster.machines[host_in(history, "a")].cordoned = True
+    reconcile_until(history, lambda: any(node.move_deadline for node in history.status.nodes))
+    run_for(history, seconds)
+    for node in nodes:
+        history.kill(node.name)
+    assert_reopens(history, None)

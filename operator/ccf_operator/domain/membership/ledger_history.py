@@ -95,7 +95,7 @@ def history_for_joiner(
     recovered = attempt.winner if attempt is not None else None
     service = attempt.base_service if attempt is not None else context.status.service.public_key
     own, is_damaged = service is not None and volume.service == service, is_known_damaged(volume)
-    return LedgerHistory(
+    planned = LedgerHistory(
         least_snapshot=required or least,
         # The primary should already have a snapshot that is at least this recent.
         recent_snapshot=max(0, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
@@ -105,6 +105,12 @@ def history_for_joiner(
         until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
+    if attempt is None and volume.continued_by == service and planned.until is not None and not is_damaged:
+        # This spare is scrubbed, so the joiner need not read all of it. Its snapshots belong to an earlier service.
+        later = max(planned.least_snapshot or 0, planned.until.seqno + 1)
+        if _is_snapshot_known(context.status, LedgerHistory(least_snapshot=later)):
+            return planned.model_copy(update={"service": volume.service, "least_snapshot": later})
+    return planned
 
 
 def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
@@ -135,7 +141,8 @@ def is_known_damaged(volume: VolumeRecord) -> bool:
 
 def most_complete_first(status: NetworkStatus, volumes: Iterable[VolumeRecord]) -> list[VolumeRecord]:
     """Sort spare volumes by how little of the service's ledger they lack."""
-    current = status.attempt.node_volumes.values() if status.attempt is not None else ()
+    attempt = status.attempt
+    current = set(map(attempt.node_volumes.get, attempt.configuration)) if attempt is not None else ()
 
     def completeness(volume: VolumeRecord) -> tuple[float, ...]:
         is_intact = bool(volume.lineage) and not is_known_damaged(volume)

@@ -5,6 +5,9 @@ A volume is redundant if the nodes have all of its committed transactions. It is
 
 from __future__ import annotations
 
+from itertools import takewhile
+
+from ccf_operator.api.attempt_status import AttemptResult
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
@@ -16,6 +19,7 @@ from ccf_operator.domain.membership.ledger_history import most_complete_first
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.scrubbing import present_check
+from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.placement.topology import other_hosts
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.model.command_lines import kubectl_command
@@ -72,6 +76,21 @@ def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
     }
     dropped = gone if gone and _are_nodes_sufficient(context) else ()
     return [volume for volume in context.status.volumes if volume.name not in dropped]
+
+
+def updated_continuation(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
+    """Return a volume's `continued_by`. Release 0.3.0 did not set it, but listed every volume in `status.history`."""
+    status = context.status
+    claim = context.claim(volume.name)
+    if status.service.public_key in (volume.service, volume.continued_by) or claim is None:
+        return volume.continued_by
+    annotation = annotation_on(claim)
+    missed = status.service.recovery_count - annotation.recovery_count if annotation is not None else 0
+    lossless = takewhile(lambda past: not (past.approval and past.approval.possible_loss), status.history)
+    recoveries = [past for past in lossless if past.result is AttemptResult.SUCCEEDED]
+    listed = next((count for count, past in enumerate(recoveries, 1) if volume.name in past.candidates), None)
+    is_proven = listed == missed and recoveries[0].timeline.open_at == status.service.opened_at
+    return status.service.public_key if is_proven else volume.continued_by
 
 
 def _is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:

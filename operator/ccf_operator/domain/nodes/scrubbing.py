@@ -218,7 +218,7 @@ def spare_volumes(context: ReadOnlyContext) -> list[VolumeRecord]:
     return [
         volume
         for volume in context.status.volumes
-        if volume.lineage and volume.service == service and volume.name not in used
+        if volume.lineage and service in (volume.service, volume.continued_by) and volume.name not in used
         if (claim := context.claim(volume.name)) is not None and claim.phase == "Bound" and not claim.deleting
     ]
 

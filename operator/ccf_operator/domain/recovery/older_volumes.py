@@ -28,7 +28,7 @@ def is_provably_older(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     attempt = context.attempt
     if attempt.base_attempt is not None or volume.possibly_opened or volume.newer_layout is not None:
         return False
-    if not attempt.configuration or volume.name in attempt.node_volumes.values():
+    if not attempt.configuration or volume.name in map(attempt.node_volumes.get, _voters(attempt)):
         return False
     if any(record.attempt is None for record in context.status.nodes_on_volume(volume.name)):
         return False  # The members may have trusted that node unobserved.
@@ -69,6 +69,8 @@ def may_reduce_loss(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
         return end > ledger_end(best)
     if ledger_end(best).seqno < attempt.configuration_seqno:
         return True
+    if any(context.status.by_node_id(node) is None for node in _voters(attempt).difference(attempt.configuration)):
+        return True  # After etcd is restored, nothing shows which volume a later node has reused.
     has_lost_writes = attempt.base_high_water_mark is None or any(find_loss_below_mark(attempt, best))
     return has_lost_writes and any(_writer(context, volume) in nodes for nodes in best.survey.configurations)
 

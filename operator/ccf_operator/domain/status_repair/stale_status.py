@@ -98,7 +98,7 @@ def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evide
     yield from _check_transaction_ids(context.status)
     yield from _check_pods(context)
     yield from _check_config_maps(context)
-    yield from _check_volumes(context)
+    yield from _check_volumes(context, observed)
     yield from _check_services(context)
     yield from _check_nodes(context.status)
     yield from _check_attempt(context.status)
@@ -214,7 +214,7 @@ def _check_config_maps(context: ReadOnlyContext) -> Iterator[Evidence]:
 # Volumes and PVCs
 
 
-def _check_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
+def _check_volumes(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
     for volume in context.status.volumes:
         for claimed in volume.claimed:
             writer = f"node {claimed.node}" if claimed.node else "a node that left no manifest"
@@ -222,12 +222,24 @@ def _check_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
             yield Evidence(f"volume of {volume.name}", what)
     known = {volume.name for volume in context.status.volumes}
     for name, claim in sorted(context.observation.claims.items()):
-        ours = claim.labels.get(NETWORK_UID) == context.uid
-        if ours and name not in known and claim.uid not in context.status.ignored:
+        ours = claim.labels.get(NETWORK_UID) == context.uid and claim.uid not in context.status.ignored
+        if ours and name not in known and not _is_restored_surplus(context, name, observed):
             yield Evidence(
                 f"PersistentVolumeClaim {name}",
                 "The PVC was created for this network, but the status does not list it.",
             )
+
+
+def _is_restored_surplus(context: ReadOnlyContext, name: str, observed: ServiceView) -> bool:
+    """Return whether an unlisted PVC belongs to a node that has left, and shows nothing that the status lacks."""
+    status = context.status
+    found = annotation_on(context.observation.claims[name])
+    if found is None or found.node_id in (None, *relevant_node_ids(status)) or status.adopted is not None:
+        return False
+    if any(status.nodes_on_volume(name)) or any(name in prior.lineages for prior in status.prior_networks):
+        return False
+    record = VolumeRecord(name=name, lineage=found.lineage, next_generation=found.next_generation or 0)
+    return not any(_compare_annotation(status, record, found, observed))
 
 
 def _check_annotations(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:

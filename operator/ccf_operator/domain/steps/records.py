@@ -11,6 +11,7 @@ from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
+from ccf_operator.domain.membership.surplus_volumes import updated_continuation
 from ccf_operator.domain.nodes.durability import updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
@@ -62,6 +63,7 @@ def update_records(draft: Draft) -> None:
         if claim is not None and volume.uid is None:
             volume.uid = claim.uid
         volume.zone = domain_of(draft.observation, volume.machine, ZONE) or volume.zone
+        volume.continued_by = updated_continuation(draft, volume)
         volume.room = updated_room(draft, volume)
         volume.newer_layout = updated_newer_layout(draft, volume)
     for record in status.nodes:

@@ -374,3 +374,13 @@ def test_backfilled_joiner_fetches_a_snapshot_only_if_most_of_the_ledger_was_mea
     assert not may_fetch_snapshot(of, joiner)
     of.high_water_mark = HighWaterMark(tx_id=TxID(2, 100), service=OLD, seen_at=START)
     assert may_fetch_snapshot(of, joiner) is expected
+
+
+@pytest.mark.parametrize(("snapshot", "expected"), [(180, (NEW, 151)), (140, (None, 100))])
+def test_continued_ledger_is_reused_only_with_a_later_snapshot(snapshot: int, expected: object) -> None:
+    scrubbed = volume("v-a", check=LedgerCheck(at=START, generation=0, newest_snapshot=snapshot))
+    of = status(LEADER, volumes=[scrubbed], service=service(create_tx_id="4.151"))
+    ctx = context(of, answers=primary_answers(200), spec=SMALL)
+    found = history_for_joiner(ctx, volume("v-b", service=NEW, continued_by=OLD), LEADER, ctx.spec)
+    assert found is not None
+    assert (found.service, found.least_snapshot) == expected

@@ -490,6 +490,17 @@ MUTATIONS = (
     ),
     Mutation(
         1,
+        "every unlisted PVC counts as a restored surplus PVC",
+        "domain.status_repair.stale_status._is_restored_surplus",
+        _return_true,
+        UnitTest(
+            "simulation.test_volume_reuse",
+            "test_restored_surplus_pvc_blocks_a_recovery_only_if_it_is_ahead_of_the_status",
+            {"is_newer": True},
+        ),
+    ),
+    Mutation(
+        1,
         "an older annotation takes the place of a newer one",
         "domain.adoption.volume_annotations.is_older",
         lambda _status, _annotation, _known: False,

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.api.attempt_status import Deferral
 from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.effects import CompareLedger, ScrubVolume
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.scrubbing import unneeded_generations
@@ -22,6 +25,10 @@ def recover(history: History) -> None:
     kill(history)
     reconcile_until(history, lambda: has_winner(history))
     assert {candidate.deferral for candidate in history.status.attempt.candidates} == {Deferral.DEFERRED}
+    open_service(history)
+
+
+def open_service(history: History) -> None:
     history.settle()
     history.accept()
     history.submit_shares()
@@ -76,6 +83,28 @@ def test_only_remaining_copy_is_compared_first() -> None:
     kill(history)
     history.settle()
     assert {it.volume for it in history.status.attempt.candidates if it.compares_first} == history.cluster.corrupted
+
+
+def test_damage_on_the_volume_of_a_skipped_candidate_is_found() -> None:
+    history = scrubbed()
+    kill(history)
+    history.cluster.sticks = [PodState.STAGING]
+    reconcile_until(history, lambda: has_winner(history))
+    (skipped,) = (it.volume for it in history.status.attempt.candidates if it.survey is None)
+    history.cluster.corrupted = frozenset({skipped})
+    open_service(history)
+    assert ledgers_intact(history) == "Damaged"
+
+
+@pytest.mark.parametrize(
+    ("section", "setting"), [("recovery", {"defer_comparison": False}), ("storage", {"scrub_interval": timedelta()})]
+)
+def test_volumes_that_were_compared_first_await_no_scrub(section: str, setting: dict[str, object]) -> None:
+    history = scrubbed()
+    history.spec = history.spec.model_copy(update={section: getattr(history.spec, section).model_copy(update=setting)})
+    kill(history)
+    reconcile_until(history, lambda: has_winner(history))
+    assert not uncompared_volumes(history.status)
 
 
 @SEARCH

@@ -6,7 +6,7 @@ that damage after the opening, and the operator then replaces the node.
 
 from __future__ import annotations
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, Deferral
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Deferral
 from ccf_operator.api.spec import CCFNetworkSpec, Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
@@ -41,7 +41,15 @@ def judge_deferral(context: ReadOnlyContext, candidate: Candidate) -> Deferral |
     ]
     if any(is_second_copy(other, candidate) for other in others):
         return Deferral.DEFERRED
-    return Deferral.AWAITING_SECOND_COPY if any(other.survey is None for other in others) else Deferral.NO_SECOND_COPY
+    is_expected = any(other.survey is None and other.stage is not CandidateStage.UNSCHEDULED for other in others)
+    is_comparing = candidate.deferral is Deferral.NO_SECOND_COPY
+    return Deferral.AWAITING_SECOND_COPY if is_expected and not is_comparing else Deferral.NO_SECOND_COPY
+
+
+def leaves_comparison_to_scrub(spec: CCFNetworkSpec, candidate: Candidate) -> bool:
+    """Return whether a scrub must read a candidate's older files if the winner is chosen now."""
+    has_skipped = candidate.survey.deferrable if candidate.survey is not None else candidate.result is None
+    return bool(has_skipped) and candidate.compared_at is None and is_scrubbed(spec.storage)
 
 
 def is_second_copy(other: Candidate, candidate: Candidate) -> bool:
@@ -50,7 +58,7 @@ def is_second_copy(other: Candidate, candidate: Candidate) -> bool:
     own = candidate.survey
     if copy is None or own is None or copy.last_signed is None or own.last_signed is None:
         return False
-    is_verified = copy.sound and (copy.deferrable or not other.awaits_comparison)
+    is_verified = copy.sound and ((copy.deferrable and not other.compares_first) or not other.awaits_comparison)
     # A ledger that ends in an earlier view can end with entries that never committed.
     reaches = copy.last_signed.seqno if copy.last_signed.view >= own.last_signed.view else other.snapshot or 0
     return is_verified and copy.service_key == own.service_key and reaches >= (candidate.snapshot or 0)

@@ -29,6 +29,7 @@ from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery import waiting
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
+from ccf_operator.domain.recovery.deferral import leaves_comparison_to_scrub
 from ccf_operator.domain.recovery.fencing import revocably_fenced
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
@@ -204,6 +205,9 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt = draft.attempt
     if attempt.base_attempt is not None:
         attempt_lifecycle.adopt_prior_network(draft)
+    for candidate in attempt.candidates:
+        if leaves_comparison_to_scrub(draft.spec, candidate) and (volume := draft.status.volume(candidate.volume)):
+            volume.deferred_generation = candidate.generation or volume.next_generation
     for candidate, result in waiting.unfinished_results(attempt):
         record_result(draft, candidate, result)
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)

@@ -141,8 +141,6 @@ def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) ->
     pod = draft.pod(record)
     update_candidate(candidate, record, pod, answers, now, candidates.refusal_of_node(draft, record))
     candidate.deferral = judge_deferral(draft, candidate)
-    if candidate.survey and candidate.survey.deferrable and (volume := draft.status.volume(candidate.volume)):
-        volume.deferred_generation = record.generation
     comparison = observe_comparison(draft, candidate, record)
     candidate.compared, candidate.compared_at = comparison.progress, comparison.finished_at
     candidate.progress_at = replay.last_sign_of_life(candidate, answers, deadlines.progress, now)

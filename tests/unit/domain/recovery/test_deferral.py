@@ -40,7 +40,8 @@ def staged(name: str, end: str = "3.20", snapshot: int | None = 10, **found: Any
     [
         pytest.param(staged("b"), Deferral.DEFERRED, id="verified"),
         pytest.param(staged("b", deferrable=None, uncompared_bytes=None), Deferral.DEFERRED, id="compared"),
-        pytest.param(candidate("b"), Deferral.AWAITING_SECOND_COPY, id="starting"),
+        pytest.param(candidate("b", stage="Staging"), Deferral.AWAITING_SECOND_COPY, id="starting"),
+        pytest.param(candidate("b", stage="Unscheduled"), Deferral.NO_SECOND_COPY, id="no host"),
         pytest.param(candidate("b", result="Empty"), Deferral.NO_SECOND_COPY, id="empty"),
         pytest.param(staged("b", deferrable=None), Deferral.NO_SECOND_COPY, id="old verification"),
         pytest.param(staged("b", sound=False), Deferral.NO_SECOND_COPY, id="damaged"),
@@ -51,6 +52,20 @@ def staged(name: str, end: str = "3.20", snapshot: int | None = 10, **found: Any
 )
 def test_deferral_needs_a_second_copy(other: Candidate, expected: Deferral) -> None:
     assert judge_deferral(context(status(attempt=attempt(staged("a"), other))), staged("a")) is expected
+
+
+def test_volume_whose_comparison_failed_is_not_verified_by_its_earlier_survey() -> None:
+    failed = staged("b")
+    failed.compares_first = True
+    ctx = context(status(attempt=attempt(staged("a"), failed)))
+    assert judge_deferral(ctx, staged("a")) is Deferral.NO_SECOND_COPY
+
+
+def test_running_comparison_continues_when_another_candidate_starts() -> None:
+    comparing = staged("a")
+    comparing.deferral = Deferral.NO_SECOND_COPY
+    ctx = context(status(attempt=attempt(comparing, candidate("b", stage="Staging"))))
+    assert judge_deferral(ctx, comparing) is Deferral.NO_SECOND_COPY
 
 
 @pytest.mark.parametrize(

@@ -109,7 +109,8 @@ class LedgerCheck(StatusModel):
     @model_validator(mode="before")
     @classmethod
     def _read_earlier_interruption(cls, data: Any) -> Any:
-        is_interruption = isinstance(data, dict) and _INTERRUPTION.search(str(data.get("problem")))
+        is_earlier = isinstance(data, dict) and data.get("interruptions") is None
+        is_interruption = is_earlier and _INTERRUPTION.search(str(data.get("problem")))
         return {**data, "problem": None, "failure": None, "interruptions": 1} if is_interruption else data
 
 

@@ -53,6 +53,9 @@ The clock matters because CCF checks certificates, tokens and proposals against 
 MIN_INTERVAL = timedelta(minutes=10)
 """The minimum time between two scrubs of a volume, unless its ledger grows quickly (see `backlog_seqno`)."""
 
+HUGE_LEDGER = 256 << 30
+"""The size, in bytes, above which scrubs are proportionally further apart, because each one lists every file."""
+
 SCRUB_DEGRADED_AFTER = timedelta(hours=1)
 """How long a network must be degraded before scrubbing resumes. By then, it has usually healed or begun a recovery."""
 
@@ -345,7 +348,7 @@ def backlog_seqno(spec: CCFNetworkSpec, check: LedgerCheck | None) -> int | None
         return spec.snapshots.tx_count
     if check.problem is not None or check.damage is not None or check.committed is None or check.interruptions:
         return None
-    step = growth_step(check)
+    step = growth_step(check, min(1, HUGE_LEDGER / (check.ledger_bytes or 1)))
     covered = check.up_to if check.up_to is not None and check.whole_at == check.at else check.committed
     return covered.seqno + step if step is not None else None
 
@@ -519,7 +522,8 @@ def _updated_check(
         failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
         fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
         damage = known.damage or (f"The disk failed in two consecutive scrubs: {problem}" if fails_again else None)
-        return known.model_copy(update={"at": at, "problem": problem, "failure": failure, "damage": damage})
+        failed = {"at": at, "problem": problem, "failure": failure, "damage": damage, "interruptions": 0}
+        return known.model_copy(update=failed)
     unread_damage = before.damage if before is not None and not report.whole else None
     earlier = _shrunk_from(before, report)
     remaining = f"its committed files now end at {report.up_to}" if report.up_to else "it now has no committed files"

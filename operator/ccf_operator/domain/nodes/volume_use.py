@@ -165,7 +165,7 @@ def snapshot_spacing(snapshots_spec: Snapshots, check: LedgerCheck | None, divis
     return min(snapshots_spec.tx_count, growth_step(check, divisor) or snapshots_spec.tx_count)
 
 
-def growth_step(check: LedgerCheck | None, divisor: int = 1) -> int | None:
+def growth_step(check: LedgerCheck | None, divisor: float = 1) -> int | None:
     """Return how many transactions of average size add enough bytes to justify a snapshot and a scrub, if known.
 
     That is `LEAST_GROWTH` divided by `divisor`, at any ledger size, or four times the size of a snapshot if that is
@@ -173,5 +173,5 @@ def growth_step(check: LedgerCheck | None, divisor: int = 1) -> int | None:
     """
     if check is None or check.up_to is None or not check.ledger_bytes:
         return None
-    growth = max(LEAST_GROWTH // divisor, 4 * (check.snapshot_bytes or 0))
+    growth = max(int(LEAST_GROWTH / divisor), 4 * (check.snapshot_bytes or 0))
     return max(1, growth * check.up_to.seqno // check.ledger_bytes)

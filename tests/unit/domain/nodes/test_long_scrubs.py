@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import ScrubFailure
 from ccf_operator.domain.effects import ScrubVolume
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
+from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model.labels import WHOLE_SCRUB
@@ -47,6 +49,21 @@ def test_interrupted_scrub_keeps_the_earlier_result(fault):
     assert volumes_with_snapshots(ctx.status) == ["v-a", "v-b"]
     found = ctx.status.volumes[0].check
     assert found == earlier.model_copy(update={"at": found.at, "interruptions": 1})
+
+
+@pytest.mark.parametrize(
+    ("interruptions", "code", "expected"),
+    [
+        pytest.param(None, 143, "Verified", id="first interruption"),
+        pytest.param(1, 143, "NotVerifiedYet", id="second interruption"),
+        pytest.param(None, 139, "NotReadable", id="crash that leaves only the log"),
+    ],
+)
+def test_scrubs_without_a_report_show_in_the_condition(interruptions, code, expected):
+    update_ledger_checks(ctx := context_with(network(check(interruptions=interruptions), check()), exited(code)))
+    stored = NetworkStatus.model_validate_json(ctx.status.model_dump_json(by_alias=True, exclude_none=True))
+    reasons = {condition.type: condition.reason for condition in updated_conditions(context_with(stored), None)}
+    assert reasons["LedgersIntact"] == expected
 
 
 def test_scrub_that_times_out_on_a_lost_host_is_no_evidence():
@@ -92,6 +109,13 @@ def test_only_incremental_scrubs_start_during_a_full_scrub(whole, committed, exp
 def test_growth_during_a_full_scrub_is_verified_immediately():
     finished = check(up_to="2.1000", committed="2.1064", ledger_bytes=1000 << 20)
     assert changes(network(finished, finished, committed=1064), after=1) == [ScrubVolume("a")]
+
+
+@pytest.mark.parametrize(("megabytes", "expected"), [(255, []), (256, [ScrubVolume("a")])])
+def test_scrubs_of_a_huge_ledger_are_further_apart(megabytes, expected):
+    end = 1 << 20
+    last = check(up_to=f"2.{end}", committed=f"2.{end}", ledger_bytes=end << 20)
+    assert changes(network(last, last, committed=end + megabytes), after=1) == expected
 
 
 def test_incremental_scrubs_do_not_postpone_the_oldest_full_scrub():

@@ -99,6 +99,14 @@ def test_scan_that_exits_without_an_annotation_fails_immediately(
     assert reason == wording
 
 
+def test_interrupted_scanner_is_replaced_while_the_operator_still_waits() -> None:
+    ended = Terminated(255, "Unknown", finished_at=ENDED_AT)
+    interrupted = scanner(ContainerView(terminated=ended), phase="Failed", spec_digest=SPEC_DIGEST)
+    assert [type(it) for it in scan_changes(scanning(interrupted, 161).observation, [CLAIM])] == [DeletePod]
+    assert failure_after(interrupted, 161) is None
+    assert failure_after(interrupted, 181)
+
+
 def test_scan_of_a_pvc_that_is_being_deleted_fails_immediately(wording) -> None:
     reason = failure_after(None, 0, of=replace(CLAIM, deleting=True))
     assert reason

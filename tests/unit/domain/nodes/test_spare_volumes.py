@@ -76,6 +76,13 @@ def test_spare_volume_is_scrubbed_again_early_after_a_disk_error() -> None:
     assert changes(of, after=HOUR, storage={"scrubInterval": "24h"}) == [ScrubSpareVolume("v-s", 0)]
 
 
+def test_interrupted_spare_scrub_is_retried_after_an_hour() -> None:
+    evicted = spare_scrubber(phase="Failed", scanner=ContainerView(terminated=Terminated(143, finished_at=at(HOUR))))
+    update_ledger_checks(ctx := context_with(with_spare(), evicted, after=HOUR))
+    assert changes(ctx.status, after=2 * HOUR - 1, storage={"scrubInterval": "24h"}) == []
+    assert changes(ctx.status, after=2 * HOUR, storage={"scrubInterval": "24h"}) == [ScrubSpareVolume("v-s", 0)]
+
+
 def test_spare_volume_is_not_scrubbed_while_another_pod_mounts_it() -> None:
     assert changes(with_spare(), pod("sender", claim="v-s", deleting=True), after=HOUR) == []
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.upgrades import Refused, least_snapshot, refused_candidate
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 
@@ -50,3 +51,12 @@ def least_snapshot_of_joiners(spec: CCFNetworkSpec, status: NetworkStatus) -> in
         return 0
     oldest, running = version_or_none(written.oldest), version_or_none(written.running)
     return least_snapshot(image, oldest, running, written.running_since) if oldest and running else 0
+
+
+def safe_start_of_joiners(spec: CCFNetworkSpec, status: NetworkStatus) -> int:
+    """Return the seqno before which a joiner can mistake an earlier service for its own (CCF facts §14.7), or zero."""
+    image = version_of_image(spec, status.images)
+    created = status.service.create_tx_id if status.service.recovery_count and status.attempt is None else None
+    if image is None or image.major < 7 or supports(image, Capability.IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT):
+        return 0
+    return created.seqno if created is not None else 0

@@ -1,8 +1,8 @@
 """This module plans how nodes start from a snapshot, and which node sends a joiner the ledger files that it lacks.
 
-A joiner starts from a snapshot in only three cases: the ledger is long, the primary itself started from a snapshot and
-so refuses joiners that start earlier (CCF facts §14.3), or the joiner upgrades the network to the next major CCF
-version (`ccf/versions/upgrades.py`).
+A joiner starts from a snapshot in only four cases: the ledger is long, the primary itself started from a snapshot and
+so refuses joiners that start earlier (CCF facts §14.3), replaying an earlier service can abort the joiner (§14.7), or
+the joiner upgrades the network to the next major CCF version (`ccf/versions/upgrades.py`).
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, SendHistory
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pods
 from ccf_operator.domain.helper_pods.policy import Kind
-from ccf_operator.domain.image_versions import least_snapshot_of_joiners
+from ccf_operator.domain.image_versions import least_snapshot_of_joiners, safe_start_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
@@ -89,6 +89,8 @@ def history_for_joiner(
     if answers is None or answers.state is None:
         return None
     required = max(answers.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))
+    if (safe_start := safe_start_of_joiners(spec, context.status)) and least is not None:
+        least = min(least, safe_start)
     if required == 0 and (least is None or answers.state.last_signed_seqno < least):
         return None
     attempt = context.status.attempt
@@ -98,7 +100,7 @@ def history_for_joiner(
     planned = LedgerHistory(
         least_snapshot=required or least,
         # The primary should already have a snapshot that is at least this recent.
-        recent_snapshot=max(0, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
+        recent_snapshot=max(safe_start, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
         lineage=[] if is_damaged else list(volume.lineage),
         service=service if own and not is_damaged and not _awaits_comparison(context.status.attempt, volume) else None,

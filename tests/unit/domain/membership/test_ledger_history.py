@@ -83,6 +83,23 @@ def test_joiner_of_the_next_major_version_requires_a_snapshot(image: str, least:
     assert (found.least_snapshot if found is not None and found.required else None) == least
 
 
+@pytest.mark.parametrize(
+    ("version", "recoveries", "startup", "expected"),
+    [
+        ("7.0.7", 2, 0, (30, 30, False)),
+        ("7.0.7", 2, 20, (20, 30, True)),
+        ("7.0.7", 0, 0, None),
+        ("7.0.8", 2, 0, None),
+    ],
+)
+def test_joiner_that_could_mistake_an_earlier_service_prefers_a_snapshot_of_its_own(
+    version: str, recoveries: int, startup: int, expected: tuple[int, int, bool] | None
+) -> None:
+    recovered = status(LEADER, service=service(recovery_count=recoveries, create_tx_id=TxID(6, 30)))
+    found = planned_history(50, startup, of=recovered, spec=spec(ccfVersion=version))
+    assert (found and (found.least_snapshot, found.recent_snapshot, found.required)) == expected
+
+
 def test_no_history_transfer_is_planned_with_read_write_once_pod() -> None:
     alone = spec(snapshots={"txCount": 100}, storage={"accessMode": "ReadWriteOncePod"})
     assert planned_history(1000, spec=alone) is None

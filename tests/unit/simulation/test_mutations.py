@@ -1636,6 +1636,13 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        20,
+        "the volume of a skipped candidate is not scrubbed",
+        "domain.recovery.deferral.leaves_comparison_to_scrub",
+        lambda _spec, candidate: candidate.survey is not None,
+        UnitTest("simulation.test_deferral", "test_damage_on_the_volume_of_a_skipped_candidate_is_found"),
+    ),
+    Mutation(
         21,
         "a deferred comparison is forgotten",
         "domain.nodes.ledger_sources.uncompared_volumes",

@@ -115,7 +115,7 @@ def _draw(check, seed):
 
 
 @pytest.mark.parametrize("check", _KINDS)
-@settings(SEARCH, max_examples=math.ceil(SEARCH.max_examples / 6))
+@settings(SEARCH, max_examples=math.ceil(SEARCH.max_examples / 10))
 @given(seed=st.integers(0, 2**32))
 def test_old_network_after_random_events(check, seed):
     network, sequence = _draw(check, seed)

@@ -19,6 +19,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ScanVolume
 from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, scanner_name
 from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model.labels import VOLUME_ANNOTATION
 
 
 def bound_volume(context: ReadOnlyContext, volume: VolumeRecord) -> PersistentVolumeView | None:
@@ -125,8 +126,9 @@ def find_unused_claims(context: ReadOnlyContext) -> UnusedClaims | None:
     names = []
     for volume in status.volumes:
         claim = context.claim(volume.name)
-        holds = volume.lineage or volume.possibly_opened or volume.claimed
-        if claim is not None and not claim.deleting and not holds and volume.name not in used:
+        if claim is None or claim.deleting or volume.name in used:
+            continue
+        if not (volume.lineage or volume.possibly_opened or volume.claimed or VOLUME_ANNOTATION in claim.annotations):
             names.append(volume.name)
     if not names:
         return None

@@ -66,6 +66,26 @@ def test_power_cut_without_durability_loses_committed_entries_and_requires_appro
 
 
 @pytest.mark.extended
+def test_candidates_that_lose_power_between_two_containers_are_replaced_before_their_deadline(network, setting):
+    variable = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "token", "key": "token"}}}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "token"}, "stringData": {"token": "any"}}
+    bank = network(spec=storage(setting, "Synchronous") | {"env": [variable]})
+    bank.kubectl.apply(secret)
+    bank.open().write()
+    bank.kubectl.delete("secret", ["token"])  # Without it, the kubelet cannot create the container of CCF.
+    bank.kill(*bank.trusted())
+    bank.wait_for(
+        "all candidates wait for that container",
+        lambda status: [it.get("stage") for it in status.get("attempt", {}).get("candidates", ())] == ["Creating"] * 3,
+    )
+    setting.faults.power_off("all")
+    bank.kubectl.apply(secret)
+    setting.faults.power_on("all")
+    bank.let_members_recover(within=240)
+    assert bank.missing() == []
+
+
+@pytest.mark.extended
 def test_ten_power_cuts_at_random_moments_lose_no_entry_of_a_synchronous_network(network, setting, measured):
     """CUT_SEED selects other moments and hosts.
 
@@ -73,8 +93,7 @@ def test_ten_power_cuts_at_random_moments_lose_no_entry_of_a_synchronous_network
     they stop, by design, if a service fails after they have released their shares.
     """
     chance = random.Random(os.environ.get("CUT_SEED", "1"))
-    # A pod that loses power while its first container is being started stays Pending until this deadline.
-    spec = {"recovery": {"startDeadline": "20s"}, "pods": {"hostSpread": "Preferred"}}
+    spec = {"pods": {"hostSpread": "Preferred"}}
     bank = network(spec=spec | storage(setting, "Synchronous") | SMALL_CHUNKS).open_with_writer()
     machines = sorted(bank.kubectl.names("nodes"))
     steps = chance.sample(RECOVERY_STEPS, len(RECOVERY_STEPS))
@@ -117,8 +136,7 @@ def _act_until_serving(bank):
     before = len(bank.writer.committed)
 
     def serves(status):
-        # A rollout stops if a new node fails. That loses nothing, and the next change of the spec starts another.
-        is_settled = (status.get("rollout") or {}).get("phase", "Complete") in ("Complete", "Stopped")
+        is_settled = (status.get("rollout") or {}).get("phase", "Complete") == "Complete"
         is_ready = (status["phase"], status["readyNodes"]) == ("Running", "3/3")
         return is_settled and is_ready and len(bank.running_pod_uids()) == 3 and len(bank.writer.committed) > before
 

@@ -2,7 +2,7 @@
 # and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -155,6 +155,12 @@ bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, 
 
 bench-fresh-ledger: $(STAMP) ## Compare a recovery directly after a burst of writes with that of an empty ledger. SIZE=10GB (default 1GB)
 	$(BIN)/python -m e2e.bench.fresh_ledger $(if $(SIZE),--size $(SIZE))
+
+bench-power-cut: $(STAMP) ## Compare recoveries of empty and long ledgers after a power cut, on slow disks. Needs real CCF. SIZE=10GB FILES=20000 RUNS=3
+	$(BIN)/python -m e2e.bench.power_cut $(if $(SIZE),--size $(SIZE)) $(if $(FILES),--files $(FILES)) $(if $(RUNS),--runs $(RUNS))
+
+bench-lost-host: $(STAMP) ## Compare an ordinary recovery with one while a host stays down. RUNS=n repeats each (default 3)
+	$(BIN)/python -m e2e.bench.lost_host $(if $(RUNS),--runs $(RUNS))
 
 bench-reader: $(STAMP) ## Compare the ledger reader with PyPI's ccf 7 and with the checkout in EARLIER_OPERATOR. Needs no cluster
 	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed

@@ -20,12 +20,12 @@ def recover(setup: Setup, *, has_agents: bool = False) -> tuple[str, Marks]:
         "the recovery waits for the members", status_if_awaiting_members, within=STEP_TIMEOUT
     )
     winner = asked["attempt"]["winner"]
-    nodes = [winner["node"], *_joined(asked)]
+    nodes = [winner["node"], *joined(asked)]
     let_open = setup.let_agents_open if has_agents else setup.let_members_open
     marks = let_open(winner["node"], winner["serviceCertificate"], nodes)
     checks: dict[Milestone, Callable[[Status], object]] = {
         Milestone.RECOVERED: lambda status: _attempt(status).get("timeline", {}).get("recoveredAt"),
-        Milestone.JOINED: lambda status: len(_joined(status)) >= setup.network.nodes - 1,
+        Milestone.JOINED: lambda status: len(joined(status)) >= setup.network.nodes - 1,
     }
     reached = {milestone: first_status(setup.recorder.events, check) for milestone, check in checks.items()}
     return winner["node"], {**marks, **{milestone: at for milestone, at in reached.items() if at is not None}}
@@ -41,7 +41,7 @@ def _attempt(status: Status) -> Mapping[str, Any]:
     return status.get("attempt") or {}
 
 
-def _joined(status: Status) -> list[str]:
+def joined(status: Status) -> list[str]:
     """Return the attempt's joiners that have caught up."""
     number = _attempt(status).get("number")
     return [

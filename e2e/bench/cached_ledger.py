@@ -12,7 +12,7 @@ from typing import Any
 
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench.__main__ import say
-from e2e.bench.filled_network import fill_ledger, new_network, propose_snapshot
+from e2e.bench.filled_network import READ_TIMEOUT, fill_ledger, new_network, propose_snapshot
 from e2e.harness.consortium import Consortium
 from e2e.harness.environment import ROOT, Environment
 from e2e.harness.ledger_files import import_onto_volumes
@@ -49,9 +49,9 @@ def open_by_adoption(network: Network, cached: Path, directories: Sequence[str])
     given = {volume: [cached / name for name in directories] for volume in network.volumes()}
     import_onto_volumes(network, given, (cached / _CERTIFICATE).read_text())
     network.create()
-    network.decide("Adopt", _adoption_token(network.wait_for("adoption is offered", _adoption_token, within=300)))
-    network.approve_if_required()
-    network.let_members_recover(within=900)
+    network.decide("Adopt", _adoption_token(network.wait_for("adoption is offered", _adoption_token, READ_TIMEOUT)))
+    network.approve_if_required(READ_TIMEOUT)
+    network.let_members_recover(within=READ_TIMEOUT)
 
 
 def _adoption_token(status: dict[str, Any]) -> str:
@@ -72,5 +72,10 @@ def _save(network: Network, directory: Path) -> None:
     network.delete()
     for name in (LEDGER, SNAPSHOTS):
         shutil.copytree(generation / name, directory / name)
+    save_identities(directory, certificate, network.consortium)
+
+
+def save_identities(directory: Path, certificate: str, consortium: Consortium) -> None:
+    """Store the service certificate and the members next to a cached ledger."""
     (directory / _CERTIFICATE).write_text(certificate)
-    (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in network.consortium.members]))
+    (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in consortium.members]))

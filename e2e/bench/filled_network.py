@@ -26,15 +26,22 @@ OPEN_CHUNK = 400
 """An upper bound for the number of such entries in a ledger file of the default size."""
 NO_SNAPSHOTS = 1_000_000_000
 """A snapshot interval, in transactions, that effectively disables snapshots."""
+READ_TIMEOUT = 1800
+"""Seconds to wait for a step that reads all of three long ledgers."""
 
 
 def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str) -> int:
-    """Print the measurements. Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
+    """Run a benchmark whose only option is `--size`, and return its exit code."""
     parser = argparse.ArgumentParser(description=measure.__doc__)
     parser.add_argument("--size", type=parse_size, default=default_size, help="of the ledger (default %(default)s)")
     size = parser.parse_args().size
+    return report(lambda environment: measure(environment, size))
+
+
+def report(measure: Callable[[Environment], Iterator[str]]) -> int:
+    """Print the measurements. Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
     try:
-        for line in measure(prepare(say), size):
+        for line in measure(prepare(say)):
             print(line, flush=True)
     except NotReady as problem:
         say(str(problem))
@@ -82,7 +89,7 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
 
 def tail_of(size: int) -> int:
     """Return the average number of bytes after the last snapshot, which is half of what the default spec allows."""
-    return min(max(LEAST_GROWTH, size // 20), size) // 2
+    return min(LEAST_GROWTH, size) // 2
 
 
 def write_tail_after_snapshot(network: Network, tail: int) -> None:
@@ -109,6 +116,12 @@ def fill_ledger(network: Network, size: int) -> None:
     say(f"written in {time.monotonic() - began:.0f} s")
 
 
+def set_scrub_interval(network: Network, interval: str) -> None:
+    """Change how often the network's volumes are read in full."""
+    network.spec.setdefault("storage", {})["scrubInterval"] = interval
+    network.kubectl.apply(network.manifest())
+
+
 def _written(network: Network) -> int:
     return tx_id(network.client.committed[-1].tx_id)[1]
 
@@ -130,18 +143,17 @@ def _wait_until_scrubbed(network: Network, unread: float, has_snapshots: Callabl
     """
     written = _written(network)
     say("waiting until all ledgers are verified")
-    network.spec["storage"] = {"scrubInterval": "10s"}
-    network.kubectl.apply(network.manifest())
+    set_scrub_interval(network, "10s")
 
     def verified(status: dict[str, Any]) -> bool:
         checks = [one.get("check") or {} for one in status["volumes"]]
         up_to = min(tx_id(one.get("upTo") or "0.0")[1] for one in checks)
         return up_to >= written - unread and has_snapshots(status)
 
-    network.wait_for("all ledgers are verified", verified, within=600)
-    network.spec["storage"]["scrubInterval"] = "24h"
-    network.kubectl.apply(network.manifest())
+    network.wait_for("all ledgers are verified", verified, within=READ_TIMEOUT)
+    set_scrub_interval(network, "24h")
     network.wait_for(
         "no scrubber runs",
         lambda _: len(network.kubectl.names("pods", f"ccf.dev/network={network.name}")) == network.nodes,
+        within=READ_TIMEOUT,
     )

@@ -13,6 +13,7 @@ from e2e.cluster.layout import CGROUP
 from e2e.cluster.say import ClusterError
 
 _MOUNT = Path("/sys/fs/cgroup")
+_BLOCK_IO = _MOUNT / "blkio"
 _NEEDED = ("cpuset", "cpu", "memory", "pids")
 
 
@@ -74,6 +75,32 @@ def enter_command(group: str) -> str:
     path = _tracking_root() / group
     path.mkdir(parents=True, exist_ok=True)
     return f"echo $$ > {path}/cgroup.procs"
+
+
+def can_limit_devices() -> bool:
+    """Return whether the host has the `blkio` controller of version 1."""
+    return (_BLOCK_IO / "blkio.throttle.read_bps_device").exists()
+
+
+def share_limits_command(group: str) -> str:
+    """Return a shell command, for a private mount namespace, that applies a group's device limits to all descendants.
+
+    Child groups do not inherit these limits. Hiding the hierarchy keeps runc from moving containers to such groups.
+    """
+    return f"echo $$ > {_BLOCK_IO / group}/cgroup.procs && umount {_BLOCK_IO}"
+
+
+def limit_device(group: str, device: str, bytes_per_second: int) -> None:
+    """Limit a group's reads, and separately its synced writes. The kernel's background writes stay unlimited."""
+    for direction in ("read", "write"):
+        (_BLOCK_IO / group / f"blkio.throttle.{direction}_bps_device").write_text(f"{device} {bytes_per_second}")
+
+
+def bytes_read(group: str) -> int:
+    """Return how many bytes a group has read from the devices on which it is limited."""
+    limited = (_BLOCK_IO / group / "blkio.throttle.read_bps_device").read_text().split()[::2]
+    rows = map(str.split, (_BLOCK_IO / group / "blkio.throttle.io_service_bytes").read_text().splitlines())
+    return sum(int(row[2]) for row in rows if row[0] in limited and row[1] == "Read")
 
 
 def processes(group: str) -> list[int]:

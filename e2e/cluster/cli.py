@@ -97,7 +97,7 @@ def _machine(parsed: argparse.Namespace) -> None:
             machine.power_off(*chosen)
             say(f"powered off: {names}")
         else:
-            lifecycle.start_machines(chosen)
+            lifecycle.start_machines(chosen, parsed.disk_speed)
             say(f"ready again: {names}")
 
 
@@ -184,6 +184,7 @@ def _parser() -> argparse.ArgumentParser:
     one_machine = commands.add_parser("machine", help="power Kubernetes nodes off or on; their volumes remain")
     one_machine.add_argument("action", choices=("kill", "start"))
     one_machine.add_argument("machine", help="numbers or names, separated by commas, or `all`")
+    one_machine.add_argument("--disk-speed", type=int, help="for `start`: bytes per second of each ext4 volume")
 
     kubelet = commands.add_parser("kubelet", help="restart kubelets while their containers keep running")
     kubelet.add_argument("action", choices=("restart",))

@@ -21,7 +21,7 @@ from e2e.cluster.api import wait_until
 from e2e.cluster.commands import attempt, run
 from e2e.cluster.layout import VOLUME_OWNER
 
-_SIZE = "4G"
+_SIZE = "20G"
 """The image is a sparse file, so it occupies only what was written."""
 _EXT4_IOC_SHUTDOWN = 0x8004587D
 _EXT4_GOING_FLAGS_NOLOGFLUSH = 2
@@ -66,6 +66,11 @@ class Disk:
     def root(self, process: int) -> Path:
         """Return the path of the mounted file system for processes outside the mount namespace."""
         return Path(f"/proc/{process}/root") / self.mount_point.relative_to("/")
+
+    def device(self) -> str:
+        """Return the loop device of a mounted disk as `major:minor`."""
+        number = _loop_devices()[self.image.resolve()]
+        return f"{os.major(number)}:{os.minor(number)}"
 
     def _is_mounted(self, process: int) -> bool:
         """Compare the device with this image's loop device, so that no other file system is ever shut down."""

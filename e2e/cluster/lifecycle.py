@@ -73,13 +73,18 @@ def down() -> None:
     say("the cluster is gone")
 
 
-def start_machines(chosen: Sequence[Machine]) -> None:
-    """Boot these Kubernetes nodes concurrently, with their volumes and images, and wait until they are ready."""
+def start_machines(chosen: Sequence[Machine], disk_speed: int | None = None) -> None:
+    """Boot these Kubernetes nodes concurrently, with their volumes and images, and wait until they are ready.
+
+    `disk_speed` limits each of their `ext4` volumes to that many bytes per second, until the next power cut.
+    """
+    if disk_speed is not None and not cgroups.can_limit_devices():
+        raise ClusterError("limiting the disks requires the blkio controller of cgroup v1")
     binaries = running_binaries().readlink()
     api = administrator()
 
     def start(one: Machine) -> None:
-        _power_on(one, binaries)
+        _power_on(one, binaries, disk_speed)
         wait_until(lambda: _is_ready(api, one), f"readiness of {one.name}", 60)
 
     with ThreadPoolExecutor(len(chosen)) as pool:
@@ -188,19 +193,19 @@ def _repair(binaries: Path) -> None:
     _wait_until_ready(api)
 
 
-def _power_on(one: Machine, binaries: Path) -> None:
+def _power_on(one: Machine, binaries: Path, disk_speed: int | None = None) -> None:
     if machine.is_running(one):
         return
     machine.power_off(one)
     network.reconnect(one)
-    _boot(one, binaries)
+    _boot(one, binaries, disk_speed)
     machine.start_kubelet(one, binaries)
 
 
-def _boot(one: Machine, binaries: Path) -> None:
-    machine.power_on(one)
+def _boot(one: Machine, binaries: Path, disk_speed: int | None = None) -> None:
+    machine.power_on(one, has_disk_limit=disk_speed is not None)
     containers.wait_for_containerd(one, machine.containerd(one))
-    machine.mount_disks(one)
+    machine.mount_disks(one, disk_speed)
     pause = one.directory / "pause.tar"
     archive.write_program_image(pause, machine.PAUSE_IMAGE, binaries / "pause")
     containers.load_image(one, pause, machine.PAUSE_IMAGE, binaries.name)

@@ -43,14 +43,17 @@ def is_running(machine: Machine) -> bool:
     return containerd(machine).pid is not None and kubelet(machine).pid is not None
 
 
-def power_on(machine: Machine) -> None:
+def power_on(machine: Machine, *, has_disk_limit: bool = False) -> None:
     """Start the containerd of a stopped Kubernetes node, with a new boot ID. Its volumes and images are kept."""
     machine.directory.mkdir(parents=True, exist_ok=True)
     _make_volumes(machine)
     machine.boot_id_file.write_text(f"{uuid.uuid4()}\n")
     cgroups.create(machine.cgroup)
+    script = _boot_script(machine)
+    if has_disk_limit:
+        script = f"{cgroups.share_limits_command(machine.cgroup)} && {script}"
     containerd(machine).start(
-        inside("unshare", "--mount", "--propagation", "private", "sh", "-c", _boot_script(machine)),
+        inside("unshare", "--mount", "--propagation", "private", "sh", "-c", script),
         _daemon_group(machine),
     )
 
@@ -124,13 +127,20 @@ def disks(machine: Machine) -> list[Disk]:
     return [Disk(machine.directory / "ext4" / f"{number:02d}") for number in range(1, EXT4_VOLUMES_PER_MACHINE + 1)]
 
 
-def mount_disks(machine: Machine) -> None:
+def mount_disks(machine: Machine, bytes_per_second: int | None = None) -> None:
     """Mount the disks that were created. The node's containerd must be running."""
     process = containerd(machine).pid
     if process is None:
         raise ClusterError(f"{machine.name} is not running")
     for disk in _created_disks(machine):
         disk.mount(process)
+        if bytes_per_second is not None:
+            cgroups.limit_device(machine.cgroup, disk.device(), bytes_per_second)
+
+
+def trim(machine: Machine, mount_point: Path) -> None:
+    """Give the free space of a mounted disk back to the host, if the host's file system supports that."""
+    attempt([*_enter_mount_namespace(machine), "fstrim", mount_point])
 
 
 def _created_disks(machine: Machine) -> list[Disk]:

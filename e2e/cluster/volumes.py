@@ -39,6 +39,7 @@ def _erase(volume: Object) -> None:
     _empty(_directory(volume))
     if volume["spec"].get("storageClassName") == EXT4_STORAGE_CLASS:
         run(["sync", "--file-system", _directory(volume)])  # Otherwise, a power cut would restore the files.
+        machine.trim(_machine_of(volume), Path(volume["spec"]["local"]["path"]))
 
 
 def _is_free(api: Api, name: str) -> bool:

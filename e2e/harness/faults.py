@@ -68,8 +68,8 @@ class Faults(Protocol):
     def power_off(self, *machines: str) -> None:
         """Cut the power of these Kubernetes nodes, or of `all`, at the same moment."""
 
-    def power_on(self, *machines: str) -> None:
-        """Boot these Kubernetes nodes, or `all`, with the volumes that they had."""
+    def power_on(self, *machines: str, disk_speed: int | None = None) -> None:
+        """Boot these Kubernetes nodes, or `all`, with their volumes. `disk_speed` is a limit in bytes per second."""
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         """Add the out-of-service taint, with which an administrator declares that a Kubernetes node stays off."""
@@ -175,8 +175,9 @@ class LocalCluster(SharedClusterGuard):
         self._off.update(machines)
         _cluster("machine", "kill", ",".join(machines))
 
-    def power_on(self, *machines: str) -> None:
-        _cluster("machine", "start", ",".join(machines))
+    def power_on(self, *machines: str, disk_speed: int | None = None) -> None:
+        limit = [f"--disk-speed={disk_speed}"] if disk_speed else []
+        _cluster("machine", "start", ",".join(machines), *limit)
         self._off.difference_update(machines)
         for machine in self._out_of_service.keys() & machines:
             self._out_of_service.pop(machine).run("taint", "node", machine, f"{OUT_OF_SERVICE}-")
@@ -301,7 +302,7 @@ class ExistingCluster(SharedClusterGuard):
     def power_off(self, *machines: str) -> None:
         pytest.skip("Kubernetes nodes cannot be powered off on this cluster")
 
-    def power_on(self, *machines: str) -> None:
+    def power_on(self, *machines: str, disk_speed: int | None = None) -> None:
         pass
 
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:

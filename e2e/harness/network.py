@@ -192,12 +192,12 @@ class Network:
         for volume in self.volumes() - {left}:
             self.setting.faults.wipe(self.kubectl, volume)
 
-    def approve_if_required(self) -> None:
+    def approve_if_required(self, within: float = 180) -> None:
         """Wait until the recovery chooses a winner or requires approval. Approve it in the second case."""
         status = self.wait_for(
             "the recovery has a winner or requires approval",
             lambda s: (s.get("attempt") or {}).get("winner") or s.get("reason") == "ApprovalRequired",
-            within=180,
+            within=within,
         )
         if status.get("reason") == "ApprovalRequired":
             # By token: benchmarks also call this on earlier operators, which have no `requiredAction`.

@@ -86,6 +86,7 @@ def _accept_placeholders(root: Path) -> None:
         if replaced and file.last == replaced.last:
             read(walk, replaced, progress)
         walk.last_entry = TxID(2, file.first)
+        walk.last_signed = walk.last_entry
         return "0" * 32
 
     def download_file(store: BackupStore, digest: str, target: Path) -> None:

@@ -29,7 +29,7 @@ _LARGEST_ENTRY = 100_000
 
 @dataclass(frozen=True)
 class Shape:
-    """The least number of files in a ledger, and the approximate size of each in bytes."""
+    """A ledger of `files` times `file_size` bytes. Files with many entries can come out larger, and so fewer."""
 
     files: int
     file_size: int = CHUNK
@@ -90,8 +90,7 @@ def _fill(node: RunningNode, interface: NodeInterface, consortium: Consortium, s
     consortium.open(interface)
     consortium.pass_actions(interface, [_install_filler(shape.entry_size)])
     retry("the application is open", lambda: Client().write(interface))
-    while (left := shape.files - len(list(node.ledger.iterdir()))) > 0:
-        lengthen_ledger(interface, min(left, 100) * shape.entries_per_file, 1)
+    lengthen_ledger(interface, shape.files * shape.entries_per_file, 1)
     consortium.install_app(interface)
     (last,) = Client().write(interface)
 

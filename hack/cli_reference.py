@@ -6,6 +6,7 @@ Run: python -m hack.cli_reference docs/reference/cli.md
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,6 +17,10 @@ from ccf_operator.cli.app import GROUPS, app
 from ccf_operator.cli.errors import MEANINGS
 from ccf_operator.cli.examples import example_text
 
+Entry = tuple[str, str]
+"""The syntax and the meaning of an option."""
+
+_REQUIRED = "**Required.**"
 _INTRODUCTION = """\
 # kubectl ccf
 
@@ -46,32 +51,65 @@ file that needs only Python, and writes a manifest for `kubectl krew install`.
 def page() -> str:
     """Return the page as Markdown."""
     root: Any = typer.main.get_command(app)
+    shared = _shared_options(root)
     sections = [_INTRODUCTION]
     for heading, group in GROUPS.items():
         summaries = [f"| [`{name}`](#kubectl-ccf-{name}) | {command.summary} |" for name, command in group.items()]
         sections += [f"## {heading}\n", _table("Command", "Purpose", summaries)]
         for name in group:
-            sections += _sections(root.commands[name], name)
+            sections += _sections(root.commands[name], name, shared)
+    sections.append("## Shared options\n\nEach command lists the shared options that it accepts.\n")
+    sections += [f"### {heading}\n\n`{syntax}`: {meaning}\n" for (syntax, meaning), heading in shared.items()]
     codes = [f"| {int(code)} | {meaning} |" for code, meaning in MEANINGS.items()]
     return "\n".join([*sections, "## Exit codes\n", _table("Code", "Meaning", codes)])
 
 
-def _sections(command: Any, path: str) -> Iterator[str]:
+def _options(command: Any) -> Iterator[tuple[str, Entry]]:
+    """Yield the long flag and the entry of each option of a command, or of its subcommands."""
+    if hasattr(command, "commands"):
+        for subcommand in command.commands.values():
+            if not subcommand.hidden:
+                yield from _options(subcommand)
+        return
+    for option in command.params:
+        if option.param_type_name == "option" and "--help" not in option.opts and option.name not in _CLUSTER:
+            yield max(option.opts, key=len), (option.get_help_record(typer.Context(command))[0], _meaning(option))
+
+
+def _shared_options(root: Any) -> dict[Entry, str]:
+    """Return a heading for each option that several commands have. Further meanings of a flag get a number."""
+    headings = {}
+    meanings: Counter[str] = Counter()
+    for (flag, entry), uses in sorted(Counter(_options(root)).items()):
+        if uses > 1:
+            meanings[flag] += 1
+            headings[entry] = flag if meanings[flag] == 1 else f"{flag} ({meanings[flag]})"
+    return headings
+
+
+def _link(flag: str, entry: Entry, heading: str) -> str:
+    anchor = heading.replace(" (", "-").removesuffix(")")
+    return f"[`{flag}`](#{anchor})" + (" (required)" if entry[1].endswith(_REQUIRED) else "")
+
+
+def _sections(command: Any, path: str, shared: dict[Entry, str]) -> Iterator[str]:
     """Yield the Markdown blocks for a command and its subcommands."""
     yield f"{'####' if ' ' in path else '###'} kubectl ccf {path}\n\n{_prose(command.help)}\n"
     if hasattr(command, "commands"):
         yield _examples(path)
         for name, subcommand in command.commands.items():
             if not subcommand.hidden:
-                yield from _sections(subcommand, f"{path} {name}")
+                yield from _sections(subcommand, f"{path} {name}", shared)
         return
     arguments = [one for one in command.params if one.param_type_name == "argument"]
-    options = [one for one in command.params if one.param_type_name == "option" and "--help" not in one.opts]
+    options = list(_options(command))
     yield f"Usage: `{' '.join(['kubectl ccf', path, *map(_metavar, arguments), '[OPTIONS]'])}`\n"
-    context = typer.Context(command)
     rows = [_row(_metavar(one), one.help) for one in arguments]
-    rows += [_row(one.get_help_record(context)[0], _meaning(one)) for one in options if one.name not in _CLUSTER]
-    yield _table("Argument or option", "Description", rows)
+    rows += [_row(*entry) for _, entry in options if entry not in shared]
+    if rows:
+        yield _table("Argument or option", "Description", rows)
+    if links := [_link(flag, entry, shared[entry]) for flag, entry in options if entry in shared]:
+        yield f"Shared options: {', '.join(links)}\n"
     yield _examples(path)
 
 
@@ -96,7 +134,7 @@ def _row(syntax: str, meaning: str) -> str:
 
 
 def _meaning(option: Any) -> str:
-    return f"{option.help} **Required.**" if option.required else str(option.help)
+    return f"{option.help} {_REQUIRED}" if option.required else str(option.help)
 
 
 def _prose(text: str | None) -> str:

@@ -25,14 +25,29 @@ _BOUNDS = {
 }
 _OBVIOUS_LIMITS = {"minLength": 1}
 """Limits that are too obvious to show."""
+INTERNAL_PAGE = "../development/internal-status.md"
+_INTERNAL_HEAD = """\
+# Internal status fields
+
+This page is generated from the models by `make docs`.
+
+The operator uses these fields to continue its work after a restart. They can help you to debug a problem. Do not edit
+them, and do not rely on them in scripts or alerts.
+"""
+
+Tables = dict[str, str]
+"""The link to the table of each object type, by the JSON of its fields and rules."""
 
 
 def pages() -> dict[str, str]:
-    """Return the Markdown of each page, by file name."""
-    return {name: text for definition in definitions() for name, text in pages_of(definition).items()}
+    """Return the Markdown of each page, by its path relative to the reference directory."""
+    tables: Tables = {}
+    public = {name: text for definition in definitions() for name, text in pages_of(definition, tables).items()}
+    internal = "".join(block for definition in definitions() for block in _internal(definition))
+    return {**public, INTERNAL_PAGE: _INTERNAL_HEAD + internal}
 
 
-def pages_of(definition: Mapping[str, Any]) -> dict[str, str]:
+def pages_of(definition: Mapping[str, Any], tables: Tables) -> dict[str, str]:
     """Return the pages of a CRD that has exactly one version. CCFNetwork has a spec page and a status page."""
     names, [version] = definition["spec"]["names"], definition["spec"]["versions"]
     kind, singular = names["kind"], names["singular"]
@@ -42,11 +57,15 @@ def pages_of(definition: Mapping[str, Any]) -> dict[str, str]:
         f"{root['description']}\n\nUse `apiVersion: {definition['spec']['group']}/{version['name']}` and "
         f"`kind: {kind}`. The short name for kubectl is {short}.\n"
     )
-    spec = "".join([*_section(root, "spec"), *_rules(root, heading="\n## Validation of the whole object\n")])
-    status = "".join([*_columns(version["additionalPrinterColumns"]), *_section(root, "status"), *_internal(root)])
-    if kind != labels.KIND:
-        return {f"{singular}.md": _head(kind, singular) + usage + spec + status}
-    spec_page, status_page = f"{singular}-spec.md", f"{singular}-status.md"
+    spec_page = f"{singular}-spec.md" if kind == labels.KIND else f"{singular}.md"
+    status_page = spec_page.replace("-spec", "-status")
+    spec = _section(root, "spec", spec_page, tables)
+    spec += "".join(_rules(root, heading="\n## Validation of the whole object\n"))
+    status = "".join(_columns(version["additionalPrinterColumns"])) + _section(root, "status", status_page, tables)
+    if any(_internal(definition)):
+        status += f"\n## Internal status fields\n\nSee the [development pages]({INTERNAL_PAGE}#{singular}).\n"
+    if spec_page == status_page:
+        return {spec_page: _head(kind, singular) + usage + spec + status}
     after_spec = f"\nSee also the [status fields]({status_page}) and the [effects of spec changes](spec-changes.md).\n"
     after_status = f"See also the [spec fields]({spec_page}) and the [conditions and reasons](conditions.md).\n"
     return {
@@ -58,7 +77,7 @@ def pages_of(definition: Mapping[str, Any]) -> dict[str, str]:
 def _head(title: str, explained: str) -> str:
     return (
         f"# {title}\n\nThis page is generated from the models by `make docs`. `kubectl explain {explained}` shows the "
-        "same descriptions.\n\n"
+        "same descriptions. Fields of the same type link to one table, which is named after one of them.\n\n"
     )
 
 
@@ -77,25 +96,28 @@ def _columns(columns: list[Schema]) -> Iterator[str]:
         yield f"| {column['name']}{wide} | {column['description']} | `{column['jsonPath']}` |\n"
 
 
-def _section(root: Schema, name: str) -> Iterator[str]:
+def _section(root: Schema, name: str, page: str, tables: Tables) -> str:
     schema = root["properties"][name]
-    return _object(schema, name, heading=f"\n## {name}\n\n{schema['description']}\n")
+    return f"\n## {name}\n\n{schema['description']}\n" + "".join(_object(schema, name, page, tables))
 
 
-def _object(schema: Schema, path: str, *, heading: str) -> Iterator[str]:
-    """Yield the table of an object's fields and its validation rules, followed by those of its nested objects."""
-    yield heading
+def _object(schema: Schema, path: str, page: str, tables: Tables) -> Iterator[str]:
+    """Yield the table of an object's fields and its rules, followed by the nested types that have no table yet."""
     yield "\n| Field | Type | Default | Description |\n|---|---|---|---|\n"
     required = schema.get("required", [])
     fields = {name: field for name, field in schema["properties"].items() if not _is_internal(field)}
-    for name, field in fields.items():
-        default = "**required**" if name in required else _default(field)
-        yield f"| `{name}` | {_type(field, f'{path}.{name}')} | {default} | {_meaning(field)} |\n"
-    yield from _rules(schema)
+    nested: list[str] = []
     for name, field in fields.items():
         inner, place = _innermost(field, f"{path}.{name}")
-        if "properties" in inner:
-            yield from _object(inner, place, heading=f"\n### {place}\n")
+        shape = json.dumps([inner.get("properties"), inner.get("required"), _messages(inner)])
+        if "properties" in inner and shape not in tables:
+            tables[shape] = f"{page}#{_anchor(place)}"
+            nested += [f"\n### {place}\n", *_object(inner, place, page, tables)]
+        link = tables.get(shape, "").removeprefix(page)
+        default = "**required**" if name in required else _default(field)
+        yield f"| `{name}` | {_type(field, link)} | {default} | {_meaning(field)} |\n"
+    yield from _rules(schema)
+    yield from nested
 
 
 def _is_internal(field: Schema) -> bool:
@@ -110,15 +132,12 @@ def internal_fields(schema: Schema, path: str) -> Iterator[tuple[str, Schema]]:
         yield from internal_fields(*_innermost(field, f"{path}.{name}"))
 
 
-def _internal(root: Schema) -> Iterator[str]:
-    """Yield one table of all internal fields. It follows the fields that users need."""
-    fields = dict(internal_fields(root["properties"]["status"], "status"))
+def _internal(definition: Mapping[str, Any]) -> Iterator[str]:
+    """Yield one table of all internal fields of a CRD."""
+    [version] = definition["spec"]["versions"]
+    fields = dict(internal_fields(version["schema"]["openAPIV3Schema"]["properties"]["status"], "status"))
     if fields:
-        yield (
-            "\n## Internal status fields\n\nThe operator uses these fields to continue its work after a restart. They "
-            "can help you to debug a problem. Do not edit them, and do not rely on them in scripts or alerts.\n"
-            "\n| Field | Type | Description |\n|---|---|---|\n"
-        )
+        yield f"\n## {definition['spec']['names']['kind']}\n\n| Field | Type | Description |\n|---|---|---|\n"
     for path, field in fields.items():
         yield f"| `{path}` | {_type(field, None)} | {_meaning(field).removeprefix(INTERNAL).strip()} |\n"
 
@@ -131,13 +150,13 @@ def _innermost(field: Schema, path: str) -> tuple[Schema, str]:
     return field, path
 
 
-def _type(field: Schema, path: str | None) -> str:
-    """Return the type of a field. An object links to the table for `path`, unless `path` is None."""
+def _type(field: Schema, link: str | None) -> str:
+    """Return the type of a field. An object links to its table, unless `link` is None."""
     for key, words in (("items", "list of"), ("additionalProperties", "map to")):
         if isinstance(field.get(key), dict):
-            return f"{words} {_type(field[key], path and f'{path}[]')}"
+            return f"{words} {_type(field[key], link)}"
     if "properties" in field:
-        return f"[object](#{_anchor(path)})" if path else "object"
+        return f"[object]({link})" if link else "object"
     if "enum" in field:
         return " \\| ".join(f"`{value}`" for value in field["enum"])
     return "integer or string" if field.get("x-kubernetes-int-or-string") else str(field.get("type", "any"))

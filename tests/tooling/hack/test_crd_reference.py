@@ -20,7 +20,7 @@ def page(properties: Schema, **spec: Any) -> str:
     [version] = crd["spec"]["versions"]
     schema = {"type": "object", "description": "Asked for.", "properties": properties, **spec}
     version["schema"]["openAPIV3Schema"]["properties"] = {"spec": schema, "status": {**schema, "properties": {}}}
-    return crd_reference.pages_of(crd)["ccfnetwork-spec.md"]
+    return crd_reference.pages_of(crd, {})["ccfnetwork-spec.md"]
 
 
 def test_field_row_shows_its_default_and_validation() -> None:
@@ -50,25 +50,31 @@ def test_the_spec_and_the_status_of_a_network_have_separate_pages():
     assert set(headings["ccfbackup.md"]) == {"spec", "status"}
 
 
-def test_objects_in_lists_and_maps_get_separate_tables() -> None:
+def test_each_object_type_gets_one_table() -> None:
     inner = {"type": "object", "properties": {"key": {"type": "string"}}}
     shown = page(
         {
             "members": {"type": "array", "items": inner, "maxItems": 4},
-            "named": {"type": "object", "additionalProperties": {"type": "array", "items": inner}},
+            "named": {
+                "type": "object",
+                "additionalProperties": {"type": "array", "items": {**inner, "required": ["key"]}},
+            },
+            "same": inner,
             "plain": {"type": "object", "additionalProperties": {"type": "string"}},
             "size": {"x-kubernetes-int-or-string": True},
         }
     )
     assert "| `members` | list of [object](#specmembers) |  | <br>**Validation:** At most 4 items. |" in shown
     assert "| `named` | map to list of [object](#specnamed) |" in shown
+    assert "| `same` | [object](#specmembers) |" in shown
     assert "| `plain` | map to string |" in shown
     assert "| `size` | integer or string |" in shown
     assert re.findall("^### (.*)$", shown, re.MULTILINE) == ["spec.members[]", "spec.named[][]"]
 
 
-def test_internal_fields_are_listed_in_a_separate_section():
-    public, _, internal = crd_reference.pages()["ccfnetwork-status.md"].partition("## Internal status fields")
+def test_internal_fields_are_listed_on_a_separate_page():
+    public = crd_reference.pages()["ccfnetwork-status.md"]
+    internal = crd_reference.pages()[crd_reference.INTERNAL_PAGE]
     assert "| `phase` |" in public
     assert "`counters`" not in public
     assert "### status.counters" not in public
@@ -88,7 +94,7 @@ def test_user_documentation_mentions_no_internal_status_field():
         file.read_text()
         for file in files
         if file.suffix in (".md", ".yaml", ".lua", ".py", ".sh")
-        and file.name not in ("ccfnetwork-status.md", "compatibility.md")
+        and file.name not in ("ccfnetwork-status.md", "internal-status.md", "compatibility.md", "upgrade-notes.md")
     ]
     mentioned = {path for text in texts for path in re.findall(r"status(?:\.\w+)+", re.sub(r"\[[^]\n]*\]", "", text))}
     assert "status.highWaterMark.txID" in mentioned

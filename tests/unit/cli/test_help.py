@@ -49,6 +49,7 @@ def test_the_help_and_the_reference_page_have_the_same_groups_and_examples(capsy
     assert run(["--help"]) == Exit.DONE
     assert re.findall(r"(?m)^(\w[\w ]*):$", capsys.readouterr().out) == ["Options", *groups, "Examples"]
     page = cli_reference.page()
-    assert re.findall(r"(?m)^## (.*)", page) == [*groups, "Exit codes"]
+    assert re.findall(r"(?m)^## (.*)", page) == [*groups, "Shared options", "Exit codes"]
+    assert page.count("--known-txid TXID") == 1
     for path in filter(None, PATHS):
         assert all(f"\nkubectl ccf {words}\n" in page for words in EXAMPLES[path].values())

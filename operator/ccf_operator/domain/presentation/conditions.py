@@ -214,7 +214,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.SERVICE_IDENTITY_CHANGED,
-        "The service was recovered, so clients need its [new certificate](../operate/gitops.md).",
+        "The service was recovered, so clients need its [new certificate](../operate/service-certificate.md).",
         _code_list("Recovered", "Original"),
     ),
     ConditionMeaning(

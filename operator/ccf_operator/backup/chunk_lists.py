@@ -24,7 +24,6 @@ _NO_DIRECTORY = Path()
 _BLOCK_BYTES = 64 << 10
 _VERSION_1 = b'{\n "version": 1,\n'
 _LIST_START = b'\n "chunks": [\n'
-_LIST_END = b"\n ]"
 _ROW = '  {\n   "name": "%s",\n   "size": %d,\n   "digest": "%s",\n   "end": "%s"\n  },\n'
 _ROW_END = b"},\n"
 
@@ -97,7 +96,7 @@ def split(pieces: Iterable[bytes]) -> tuple[bytes, ChunkList]:
         text += piece
         while text.startswith(_VERSION_1) and (start := text.find(_LIST_START) + len(_LIST_START)) > len(_LIST_START):
             end = text.find(_ROW_END, start + _BLOCK_BYTES, start + 2 * _BLOCK_BYTES)
-            if end < 0 or _LIST_END in (rows := bytes(text[start : end + 1])):
+            if end < 0 or b"]" in (rows := bytes(text[start : end + 1])):
                 break
             key = hashlib.sha256(rows).digest()
             block = _blocks_in_use.get(key) or _Block(_FILES.validate_json(b"[%b]" % rows))

@@ -20,6 +20,7 @@ from ccf_operator.backup.parallel import transfers
 from ccf_operator.backup.stored_files import FileListing, StoredFile, StoredObject
 from ccf_operator.model.digests import digest
 from ccf_operator.model.stored_formats import NewerFormat
+from ccf_operator.runtime.directory_watch import DirectoryWatch
 from ccf_operator.stage.checkpoint_file import read_verified
 from unit.backup.archive_logs import order_of
 from unit.backup.archiver_rig import WEST, Client, Rig
@@ -159,3 +160,42 @@ def test_follower_of_a_long_ledger_saves_its_checkpoint_rarely_and_at_the_end(ri
 def test_empty_file_on_a_volume_can_be_probed(tmp_path):
     (tmp_path / "empty").touch()
     assert store_in(tmp_path).client.probe("empty") == b""
+
+
+def test_audit_replaces_a_lost_chunk_that_awaits_its_index(rig, monkeypatch):
+    monkeypatch.setattr(shipping.Shipper, "is_worth_an_index", lambda *_: False)
+    indexed = set(rig.store.files())
+    chunk(rig.service, 1)
+    rig.step()
+    [waiting] = set(rig.store.files()) - indexed
+    rig.store.remove_file(waiting)
+    rig.step(REOPEN_INTERVAL)
+    assert waiting in rig.store.files()
+
+
+def test_stray_file_does_not_hide_new_chunks_from_an_archiver_without_inotify(rig, monkeypatch):
+    monkeypatch.setattr(DirectoryWatch, "changes", lambda _: None)
+    first = next((rig.root / "volume").rglob("ledger_1-*"))
+    first.with_name(f"copy_of_{first.name}").touch()
+    rig.start()
+    rig.step()
+    chunk(rig.service, 1)
+    rig.step()
+    assert rig.archiver.report().tx_id == rig.end
+
+
+def test_manifest_with_other_whitespace_after_its_chunks_is_read():
+    manifest = long_backup(2)
+    snapshot = StoredFile(name="snapshot_1_2.committed", size=1, digest="d" * 64, end="e" * 64)
+    manifest = manifest.model_copy(update={"snapshots": (snapshot, snapshot)})
+    assert load([dump(manifest).replace(b"\n ]", b" " * 70_000 + b"]")]) == manifest
+
+
+@pytest.mark.parametrize(("has_digest", "error"), [(True, NewerFormat), (False, records.ArchiveDamaged)])
+def test_long_index_of_a_later_release_is_not_mistaken_for_damage(tmp_path, has_digest, error):
+    ArchiveLog(store_in(tmp_path)).append_index(order_of(), long_backup(600))
+    line, rest = (tmp_path / record_path(1)).read_bytes().split(b"\n", 1)
+    rest = rest.replace(b'"version":1', b'"version":99').replace(b'"end"', b'"tail"')
+    content = (hashlib.sha256(rest).hexdigest().encode() if has_digest else line) + b"\n" + rest
+    with pytest.raises(error, match="99" if has_digest else "does not match its digest"):
+        records.load(content[:100_000], "1", [content[100_000:]])

@@ -50,7 +50,8 @@ class Auditor:
 
     def _audit_files(self, shipper: Shipper, store: BackupStore, index: Manifest) -> ArchiveDamaged | None:
         listed = store.files()
-        suspects = [file for file in index.files if file in self._damaged or not listed.has(file)]
+        needed = (*index.files, *shipper.indexer.chunks[len(index.chunks) :])
+        suspects = [file for file in needed if file in self._damaged or not listed.has(file)]
         self._damaged = set(damaged_files(store, suspects, allowance=inf))
         if self._repair(store, share(index.files, self._turn)):
             self._repair(store, index.files)  # A lifecycle rule affects many files.

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.entries import entry_ends
-from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
+from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file, ledger_files
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER
 from ccf_operator.model.txid import TxID
@@ -33,7 +33,7 @@ class LiveLedger:
         self.snapshot_directories = snapshot_directories(volume, generations)
         self._directory = directories[-1]
         self._watch = DirectoryWatch(self._directory)
-        committed = (name for name in os.listdir(self._directory) if name.endswith(".committed"))
+        committed = (file.name for file in ledger_files(self._directory) if file.settled)
         self._last_committed = max(((len(name), name) for name in committed), default=(0, ""))
         self._names = self._list()
         lineage = read_lineage(directories)

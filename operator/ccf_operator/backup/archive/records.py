@@ -155,14 +155,16 @@ def load(content: bytes, source: str, rest: Iterable[bytes] = ()) -> Record:
         for piece in chain([content[end:]], rest):
             hashed.update(piece)
             yield piece
-
-    try:
-        body, leading = split(read_body()) if b'"kind":"Index"' in line else (b"".join(read_body()), ())
         if not (line and content.startswith(f"{hashed.hexdigest()}\n".encode())):
             raise ArchiveDamaged(f"Record {source} is corrupted. Its content does not match its digest.")
         ARCHIVE.check_json(line, f"Record {source}")
+
+    pieces = read_body()
+    try:
+        body, leading = split(pieces) if b'"kind":"Index"' in line else (b"".join(pieces), ())
         header = _Header.model_validate_json(line)
     except ValidationError as error:
+        sum(map(len, pieces))  # Read to the end, where corruption or a newer format raises its own error.
         raise ArchiveDamaged(f"Record {source} is not valid: {error.errors()[0]['msg'][:200]}.") from error
     header.head.digest = hashed.hexdigest()
     return Record(header.previous, header.change, header.head, body, leading)

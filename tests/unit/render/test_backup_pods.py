@@ -9,6 +9,7 @@ import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.node_status import Command, Machine, NodeRecord
+from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.contract.backup_order import (
     AUTHORITIES,
     PROXY_PASSWORD,
@@ -18,6 +19,7 @@ from ccf_operator.contract.backup_order import (
     copy_order,
 )
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
+from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.helper_pods import scanner_pod, spare_scrubber_pod
 from unit.render import orders
 
@@ -136,3 +138,28 @@ def test_the_credentials_of_the_storage_and_of_the_proxy_are_mounted_together() 
     [store] = [one["projected"]["sources"] for one in made["spec"]["volumes"] if one["name"] == "store"]
     items = [{"key": "username", "path": PROXY_USERNAME}, {"key": "password", "path": PROXY_PASSWORD}]
     assert store == [{"secret": {"name": "keys"}}, {"secret": {"name": "login", "items": items}}]
+
+
+@pytest.mark.parametrize(
+    ("chunk_size", "ledger_bytes", "pods", "maximum", "limit"),
+    [
+        ("5MB", None, {}, "8Gi", "256Mi"),
+        ("5MB", 400 << 30, {}, "8Gi", "256Mi"),
+        ("5MB", 600 << 30, {}, "8Gi", "512Mi"),
+        ("50KB", 6 << 30, {}, "8Gi", "512Mi"),
+        ("5MB", 600 << 30, {}, "384Mi", "384Mi"),
+        ("5MB", 600 << 30, {"helperResources": {"limits": {"memory": "300Mi"}}}, "8Gi", "300Mi"),
+    ],
+)
+def test_copier_of_a_long_ledger_gets_more_memory_if_allowed(
+    chunk_size: str, ledger_bytes: int | None, pods: dict[str, Any], maximum: str, limit: str
+) -> None:
+    spec = orders.spec(ledger={"chunkSize": chunk_size}, pods=pods)
+    wanted = CCFBackupSpec(network="bank", destination={"persistentVolumeClaim": {"claimName": "kept"}})
+    backup = BackupOrder("first", "uid", wanted, CCFBackupStatus())
+    check = LedgerCheck.model_construct(ledger_bytes=ledger_bytes)
+    volumes = [VolumeRecord(name="claim"), VolumeRecord(name="scrubbed", check=check)]
+    pod = copier_pod(spec, orders.NETWORK, "operator:1", NODE, backup, volumes=volumes)
+    limit_range = {"spec": {"limits": [{"type": "Container", "max": {"memory": maximum}}]}}
+    [container] = fitted(pod, spec.pods, [limit_range])["spec"]["containers"]
+    assert container["resources"]["limits"]["memory"] == limit

@@ -226,9 +226,9 @@ class Claim:
     """Whether its PersistentVolume was deleted. Pods that use it keep running."""
     name: str = ""
     volume: str = ""
+    """The name of its PersistentVolume, which is never reused."""
     affinity: tuple[dict[str, frozenset[str]], ...] | None = None
     """The node affinity of its PersistentVolume."""
-    """The name of its PersistentVolume, which is never reused."""
 
 
 @dataclass

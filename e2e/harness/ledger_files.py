@@ -16,7 +16,8 @@ def replace_files(ledger: Path, other: Path) -> None:
     for file in ledger.iterdir():
         file.unlink()
     for file in other.iterdir():
-        copied = shutil.copyfile(file, ledger / file.name)
+        copied = ledger / file.name
+        copied.write_bytes(file.read_bytes())  # A synchronous directory would flush each block of `copyfile`.
         shutil.chown(copied, owner.st_uid, owner.st_gid)
 
 

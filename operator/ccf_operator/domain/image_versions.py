@@ -7,8 +7,7 @@ from collections.abc import Iterable
 from ccf_operator.api.image_status import ImageRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.versions.capabilities import Capability, supports
-from ccf_operator.ccf.versions.upgrades import Refused, least_snapshot, refused_candidate
+from ccf_operator.ccf.versions.upgrades import Refused, least_snapshot, mistakes_earlier_service, refused_candidate
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 
 
@@ -57,6 +56,4 @@ def safe_start_of_joiners(spec: CCFNetworkSpec, status: NetworkStatus) -> int:
     """Return the seqno before which a joiner can mistake an earlier service for its own (CCF facts §14.7), or zero."""
     image = version_of_image(spec, status.images)
     created = status.service.create_tx_id if status.service.recovery_count and status.attempt is None else None
-    if image is None or image.major < 7 or supports(image, Capability.IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT):
-        return 0
-    return created.seqno if created is not None else 0
+    return created.seqno if created is not None and image is not None and mistakes_earlier_service(image) else 0

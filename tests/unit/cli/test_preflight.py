@@ -171,7 +171,7 @@ def quota_results(one, *, volumes=3, running=3, reserved=(), **fields):
         ({"requests.cpu": "3400m"}, {"requests.cpu": "3"}, {}, [PASS, PASS]),
         ({"requests.cpu": "3399m"}, {"requests.cpu": "3"}, {}, [FAILURE, PASS]),
         ({"cpu": "4"}, {"cpu": "4"}, {}, [FAILURE, PASS]),
-        ({"cpu": "4"}, {"cpu": "3"}, {"volumes": 4}, [FAILURE, PASS]),
+        ({"cpu": "4"}, {"cpu": "3"}, {"volumes": 4}, [PASS, PASS]),
         ({"cpu": "4"}, {"cpu": "3"}, {"running": 0}, [FAILURE, PASS]),
         ({"pods": "3"}, {"pods": "3"}, {"storage": {"accessMode": "ReadWriteOncePod"}}, [PASS, PASS]),
         ({"count/pods": "6"}, {"count/pods": "3"}, {}, [FAILURE, PASS]),

@@ -65,7 +65,7 @@ def attempt_of(plan: Plan) -> Attempt:
 
 def test_candidate_with_a_rejected_pod_does_not_time_out_and_reports_the_webhook() -> None:
     plan = reconcile(given.attempt(given.candidate("a")), refused(CreateNode("r-a")), after=100_000)
-    found = attempt_of(plan).candidates[0]
+    (found,) = attempt_of(plan).candidates
     assert (found.stage, found.result) == (CandidateStage.REFUSED, None)
     assert found.detail is not None
     assert "check.corp.example" in found.detail

@@ -491,7 +491,7 @@ MUTATIONS = (
     Mutation(
         1,
         "every unlisted PVC counts as a restored surplus PVC",
-        "domain.status_repair.stale_status._is_restored_surplus",
+        "domain.status_repair.stale_status.is_restored_surplus",
         _return_true,
         UnitTest(
             "simulation.test_volume_reuse",
@@ -1738,7 +1738,7 @@ MUTATIONS = (
     Mutation(
         24,
         "an interrupted scrub disables snapshots",
-        "domain.nodes.scrubbing._was_interrupted",
+        "domain.nodes.scrubbing.was_interrupted",
         lambda *_: False,
         UnitTest(
             "domain.nodes.test_long_scrubs", "test_interrupted_scrub_keeps_the_earlier_result", {"fault": "power cut"}
@@ -1886,7 +1886,7 @@ MUTATIONS = (
     Mutation(
         16,
         "the second copy is surplus before the comparison",
-        "domain.membership.surplus_volumes._are_nodes_sufficient",
+        "domain.membership.surplus_volumes.are_nodes_sufficient",
         lambda _context: True,
         UnitTest(
             "domain.membership.test_surplus_volumes",
@@ -1897,7 +1897,7 @@ MUTATIONS = (
     Mutation(
         16,
         "a branch that was not chosen is surplus",
-        "domain.membership.surplus_volumes._is_redundant",
+        "domain.membership.surplus_volumes.is_redundant",
         lambda context, volume: not any(context.status.nodes_on_volume(volume.name)),
         UnitTest(
             "domain.membership.test_surplus_volumes",

@@ -14,6 +14,7 @@ from enum import StrEnum
 from typing import Final
 
 from ccf_operator.api.service_status import LedgerVersions
+from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import LINES, NEWEST, support
 from ccf_operator.ccf.versions.version import CCFVersion, Stage, version_or_none
 from ccf_operator.model.txid import TxID
@@ -136,6 +137,11 @@ def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, r
     if running.major == image.major:
         return 0
     return 1 if _is_upgradable(oldest, image) else running_since + 1
+
+
+def mistakes_earlier_service(image: CCFVersion) -> bool:
+    """Return whether a joiner is known to take a service that it replays for the current one (CCF facts §14.7)."""
+    return image.major >= 7 and not supports(image, Capability.IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT)
 
 
 def updated_versions(

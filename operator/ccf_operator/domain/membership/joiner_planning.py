@@ -22,6 +22,7 @@ from ccf_operator.domain.membership.backfill import may_backfill
 from ccf_operator.domain.membership.ledger_history import (
     history_for_joiner,
     is_copying_long_ledger,
+    is_ledger_short,
     most_complete_first,
 )
 from ccf_operator.domain.membership.volume_room import lacks_room, refused_for_room_at
@@ -232,7 +233,11 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
         joiner.move_deadline = context.now + _time_to_move(context, volume, wanted)
     joiner.least_ledger_bytes = known_ledger_bytes(context.status)
     joiner.history = history = history_for_joiner(context, volume, target, spec)
-    if history is not None and may_backfill(context, joiner):
+    if (
+        history is not None
+        and (history.required or not is_ledger_short(context, target))
+        and may_backfill(context, joiner)
+    ):
         joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
     return NewJoiner(joiner, volume, retries_volume=again is not None)
 

@@ -81,6 +81,13 @@ def least_snapshot_of_candidates(
     return None if could_not_read else least_snapshot(status, spec)
 
 
+def is_ledger_short(context: ReadOnlyContext, target: NodeRecord) -> bool:
+    """Return whether the ledger of the primary `target` ends before any snapshot would save time."""
+    answers = context.answers(target)
+    least = least_snapshot(context.status, context.spec) or 0
+    return answers is not None and answers.state is not None and answers.state.last_signed_seqno < least
+
+
 def history_for_joiner(
     context: ReadOnlyContext, volume: VolumeRecord, target: NodeRecord, spec: CCFNetworkSpec
 ) -> LedgerHistory | None:

@@ -32,7 +32,7 @@ def find_surplus_claims(context: ReadOnlyContext) -> UnusedClaims | None:
     """Return the surplus PVCs. The command reads the list when it runs, so an old copy deletes no needed PVC."""
     mounted = {pod.volume for pod in context.observation.pods.values()}
     names = sorted(surplus_volumes(context) - mounted)
-    if not names or context.status.phase is not Phase.RUNNING or not _are_nodes_sufficient(context):
+    if not names or context.status.phase is not Phase.RUNNING or not are_nodes_sufficient(context):
         return None
     path = "jsonpath={.status.surplusClaims.names[*]}"
     read = kubectl_command("get", "ccfnetwork", context.name, "-o", path, namespace=context.namespace)
@@ -48,7 +48,7 @@ def surplus_volumes(context: ReadOnlyContext) -> set[str]:
     observation = context.observation
     covered: set[str | None] = set()
     surplus = set()
-    redundant = (volume for volume in context.status.volumes if _is_redundant(context, volume))
+    redundant = (volume for volume in context.status.volumes if is_redundant(context, volume))
     for rank, volume in enumerate(most_complete_first(context.status, redundant)):
         claim = context.claim(volume.name)
         if claim is None or claim.deleting or newer_format(context, claim):
@@ -72,9 +72,9 @@ def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
         volume.name
         for volume in context.status.volumes
         if volume.uid is not None and volume.name not in observation.claims and _is_unreferenced(context, volume)
-        if not volume.lineage or _is_redundant(context, volume) or volume_on_record(observation, volume) is None
+        if not volume.lineage or is_redundant(context, volume) or volume_on_record(observation, volume) is None
     }
-    dropped = gone if gone and _are_nodes_sufficient(context) else ()
+    dropped = gone if gone and are_nodes_sufficient(context) else ()
     return [volume for volume in context.status.volumes if volume.name not in dropped]
 
 
@@ -97,12 +97,13 @@ def _is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     return not (volume.possibly_opened or volume.claimed or any(context.status.nodes_on_volume(volume.name)))
 
 
-def _is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+def is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether the service has every committed transaction on a volume that nothing else needs."""
     is_continued = context.status.service.public_key in (volume.service, volume.continued_by)
     return bool(volume.lineage) and is_continued and _is_unreferenced(context, volume)
 
 
-def _are_nodes_sufficient(context: ReadOnlyContext) -> bool:
+def are_nodes_sufficient(context: ReadOnlyContext) -> bool:
     """Return whether the service is healthy, and nothing suggests that its nodes need another copy of the ledger."""
     status = context.status
     nodes = list(status.live_nodes())

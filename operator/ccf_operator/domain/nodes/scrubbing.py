@@ -88,7 +88,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
-        if report is None and _was_interrupted(context, pod, outcome):
+        if report is None and was_interrupted(context, pod, outcome):
             known = _check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
             check = known.model_copy(update={"at": at, "interruptions": (known.interruptions or 0) + 1})
         else:
@@ -104,7 +104,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
             yield volume, check.model_copy(update={"damage": check.damage or damage})
 
 
-def _was_interrupted(context: ReadOnlyContext, pod: PodView, outcome: Outcome) -> bool:
+def was_interrupted(context: ReadOnlyContext, pod: PodView, outcome: Outcome) -> bool:
     """Return whether a scrubber has no report because it was killed, or its report or its Kubernetes node was lost."""
     if outcome.missed_deadline:
         return any(record.ended or record.silence for record, scrubber in _scrubbers(context) if scrubber is pod)

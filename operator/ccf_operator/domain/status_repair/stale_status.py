@@ -223,14 +223,14 @@ def _check_volumes(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     known = {volume.name for volume in context.status.volumes}
     for name, claim in sorted(context.observation.claims.items()):
         ours = claim.labels.get(NETWORK_UID) == context.uid and claim.uid not in context.status.ignored
-        if ours and name not in known and not _is_restored_surplus(context, name, observed):
+        if ours and name not in known and not is_restored_surplus(context, name, observed):
             yield Evidence(
                 f"PersistentVolumeClaim {name}",
                 "The PVC was created for this network, but the status does not list it.",
             )
 
 
-def _is_restored_surplus(context: ReadOnlyContext, name: str, observed: ServiceView) -> bool:
+def is_restored_surplus(context: ReadOnlyContext, name: str, observed: ServiceView) -> bool:
     """Return whether an unlisted PVC belongs to a node that has left, and shows nothing that the status lacks."""
     status = context.status
     found = annotation_on(context.observation.claims[name])

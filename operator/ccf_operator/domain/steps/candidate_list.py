@@ -27,7 +27,8 @@ def add_named_candidates(draft: Draft, loss: QuorumLoss) -> None:
 def add_older_candidates(draft: Draft, loss: QuorumLoss) -> bool:
     """Start candidates on the older volumes that may reduce a loss, and return whether there are such volumes."""
     unread = older_volumes.volumes_without_candidate(draft.status, draft.attempt)
-    wanted = [volume for volume in unread if older_volumes.may_reduce_loss(draft, volume)]
+    older = (volume for volume in unread if older_volumes.is_provably_older(draft, volume))
+    wanted = [volume for volume in older if older_volumes.may_reduce_loss(draft, volume)]
     if not older_volumes.is_capacity_needed(draft):
         _start(draft, loss, wanted)
     return bool(wanted)

@@ -7,11 +7,11 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
-from ccf_operator.domain.observation import NodeAnswers
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
 

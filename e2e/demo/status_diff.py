@@ -113,7 +113,8 @@ def _begun(attempt: Attempt) -> Iterator[StatusChange]:
     for evidence in attempt.evidence:
         yield StatusChange(f"  {evidence.node}: {evidence.observation}")
     yield StatusChange(
-        f"Each surviving volume gets a candidate ({len(attempt.candidates)} in total). Its ledger is not modified."
+        f"Each volume that can hold the latest commit gets a candidate ({len(attempt.candidates)} in total). "
+        "Its ledger is not modified."
     )
 
 
@@ -124,8 +125,9 @@ def _candidate(before: Candidate | None, after: Candidate) -> Iterator[StatusCha
         if after.result is CandidateResult.RECOVERED:
             yield StatusChange(f"Volume {after.volume} is Recovered up to {after.tx_id}.", Tone.GOOD)
         elif after.result is CandidateResult.SURPASSED:
+            state = f"verified up to {after.tx_id}" if after.tx_id is not None else "not needed"
             yield StatusChange(
-                f"Volume {after.volume} is verified up to {after.tx_id}. The operator does not wait for its recovery.",
+                f"Volume {after.volume} is {state}. The operator does not wait for its recovery.",
                 Tone.GOOD,
             )
         else:

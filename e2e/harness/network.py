@@ -182,6 +182,16 @@ class Network:
         attempt: dict[str, Any] = status["attempt"]
         return attempt
 
+    def choose_after_all_results(self) -> dict[str, dict[str, Any]]:
+        """Wait for every candidate's result, and then let the operator choose. Return the candidates by volume.
+
+        The recovery mode must be Manual. Otherwise, the operator skips the slower candidates once loss is ruled out.
+        """
+        blocked = self.wait_for("every candidate has a result", lambda status: status["reason"] == "ApprovalRequired")
+        self.spec["recovery"]["mode"] = "Automatic"
+        self.kubectl.apply(self.manifest())
+        return {candidate["volume"]: candidate for candidate in blocked["attempt"]["candidates"]}
+
     def kill(self, *nodes: str) -> None:
         """Kill the CCF processes of these nodes simultaneously."""
         self.setting.faults.kill_process(self.kubectl, *nodes)
@@ -438,6 +448,11 @@ class Network:
         """Return the time from `moment` until the last recovery opened the service, for the list of measurements."""
         opened = datetime.fromisoformat(self.status()["history"][0]["timeline"]["openAt"])
         return f"{(opened - moment).total_seconds():.1f} s"
+
+    def wait_for_unattended_recovery(self, recoveries: int = 1) -> dict[str, Any]:
+        """Wait until the agents have opened the service. Then trust any joiner that the vote did not wait for."""
+        self.wait_for("the service opens", lambda s: s["recoveries"] == recoveries and not s.get("attempt"), within=180)
+        return self.let_members_recover(recoveries)
 
     def wait_for_recovered(self, recoveries: int = 1, within: float = 120) -> dict[str, Any]:
         """Wait until all nodes are ready after the given number of recoveries, and return the status."""

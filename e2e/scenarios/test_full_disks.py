@@ -13,7 +13,8 @@ NewNetwork = Callable[..., Network]
 
 
 def _on_small_disks(network: NewNetwork, setting: Setting, size: str) -> Network:
-    return network(spec={"storage": {"storageClassName": setting.faults.small_volumes(size)}})
+    storage = {"storageClassName": setting.faults.small_volumes(size)}
+    return network(spec={"storage": storage, "recovery": {"mode": "Manual"}})
 
 
 @pytest.mark.extended
@@ -35,8 +36,8 @@ def test_a_full_disk_is_reported_and_its_ledger_is_not_chosen(network: NewNetwor
     bank.writer.wait_for_more()
     assert not status.get("attempt")
     bank.kill(others[0])
+    candidate = bank.choose_after_all_results()[volume]
     attempt = bank.wait_for_winner()
-    candidate = next(c for c in attempt["candidates"] if c["volume"] == volume)
     assert candidate["result"] != "Recovered", candidate
     assert reports_full_disk(str(candidate)), candidate
     assert attempt["winner"]["volume"] != volume

@@ -66,10 +66,9 @@ def _recover_with_a_lagging_ledger(bank: Network) -> None:
     bank.kubectl.delete("pod", survivors, "--wait=false")
 
     attempt = bank.wait_for_winner(within=120)
-    recovered = {
-        one["volume"]: tx_id(one["txID"]) for one in attempt["candidates"] if one.get("result") in INTACT_RESULTS
-    }
-    assert recovered[lagging_volume] < recovered[attempt["winner"]["volume"]] == max(recovered.values())
+    intact = {it["volume"]: it for it in attempt["candidates"] if it.get("result") in INTACT_RESULTS}
+    ends = {volume: tx_id(it.get("txID") or "0.0") for volume, it in intact.items()}  # A skipped one can have no TxID.
+    assert ends[lagging_volume] < ends[attempt["winner"]["volume"]] == max(ends.values())
     bank.accept_recovery()
     status = bank.wait_for_recovered()
 

@@ -106,18 +106,20 @@ def _verified_idle_network(network: NewNetwork, **recovery: str) -> Network:
 @pytest.mark.alone
 def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewNetwork, operator: Operator) -> None:
     """CCF does not read the file, and its size and modification time are unchanged since it was verified."""
-    bank = _verified_idle_network(network, compareBeforeStart="0s")
+    bank = _verified_idle_network(network, mode="Manual", compareBeforeStart="0s")
     corrupted = min(bank.volumes())
     with operator.stopped():
         bank.kill(*bank.trusted())
-        _corrupt_older_history(bank, corrupted)
-    candidates = {one["volume"]: one for one in bank.wait_for_winner()["candidates"]}
+        file = _corrupt_older_history(bank, corrupted)
+    candidates = bank.choose_after_all_results()
     found = candidates.pop(corrupted)
     assert found["comparesFirst"]
     assert found["result"] not in INTACT_RESULTS
     assert all(one["comparedAt"] for one in candidates.values() if one["result"] == "Recovered")
     assert bank.let_members_recover()["history"][0]["winnerVolume"] in candidates
-    assert corrupted not in map(bank.volume_of, bank.trusted())
+    for record in map(bank.record, bank.trusted()):  # A joiner may reuse the volume, but not the file.
+        generation = bank.setting.faults.volume_path(bank.kubectl, record["volume"]) / f"gen-{record['generation']}"
+        assert file.read_bytes() not in map(Path.read_bytes, generation.glob(f"*/{file.name}"))
     bank.check_every_node_gives_receipts()
     assert bank.missing() == []
 
@@ -125,12 +127,12 @@ def test_corruption_before_the_snapshot_is_found_during_the_replay(network: NewN
 @pytest.mark.extended
 @pytest.mark.alone
 def test_winner_with_damaged_older_history_opens_and_is_replaced(network: NewNetwork, operator: Operator) -> None:
-    bank = _verified_idle_network(network)
+    bank = _verified_idle_network(network, mode="Manual")
     corrupted = min(bank.volumes())  # It wins among equal ledgers.
     with operator.stopped():
         bank.kill(*bank.trusted())
         _corrupt_older_history(bank, corrupted)
-    candidates = {candidate["volume"]: candidate for candidate in bank.wait_for_winner()["candidates"]}
+    candidates = bank.choose_after_all_results()
     assert candidates[corrupted]["deferral"] == "Deferred"
     opened = bank.let_members_act_until("the service opens", lambda status: bool(status.get("history")))
     assert opened["history"][0]["winnerVolume"] == corrupted
@@ -142,13 +144,14 @@ def test_winner_with_damaged_older_history_opens_and_is_replaced(network: NewNet
     assert bank.missing() == []
 
 
-def _corrupt_older_history(bank: Network, volume: str) -> None:
+def _corrupt_older_history(bank: Network, volume: str) -> Path:
     """Change a byte between the samples of the second large file. The first can hold the service's identity."""
     closed = sorted(_files(bank, volume, "ledger_*.committed"), key=lambda it: int(re.findall(r"\d+", it.name)[0]))
     file = [path for path in closed if path.stat().st_size > 5 * SAMPLE][1]
     before = file.stat()
     bank.setting.faults.flip(bank.kubectl, volume, f"gen-0/ledger/{file.name}", SAMPLE)
     os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+    return file
 
 
 def _files(bank: Network, volume: str, pattern: str) -> list[Path]:

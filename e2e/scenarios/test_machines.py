@@ -37,7 +37,7 @@ def test_standing_approval_reopens_the_service_after_two_hosts_are_declared_out_
         tainted = datetime.now(UTC)
         for machine in destroyed:
             setting.faults.put_out_of_service(bank.kubectl, machine)
-        [attempt] = bank.wait_for_recovered(within=180)["history"]
+        [attempt] = bank.wait_for_unattended_recovery()["history"]
     measured("open after the taint", bank.open_after(tainted))
     assert (attempt["winnerVolume"], attempt["approval"]["standing"]) == (volume, "OutOfService")
     bank.check_nothing_is_missing()
@@ -63,8 +63,7 @@ def test_disconnected_kubelets_cause_no_recovery_and_do_not_block_one(network):
     assert results.pop(volume) == "Unreachable"
     assert set(results.values()) <= INTACT_RESULTS
     faults.restore_api()
-    bank.accept_recovery()
-    bank.wait_for_recovered()
+    bank.let_members_recover()  # The vote does not wait for the joiner on the returning Kubernetes node.
     eventually("the survivor's pod is deleted", lambda: not bank.kubectl.exists("pod", survivor), within=60)
     bank.check_nothing_is_missing()
 

@@ -87,8 +87,7 @@ def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
     assert results.pop(volume) not in INTACT_RESULTS
     assert set(results.values()) <= INTACT_RESULTS
     bank.setting.faults.power_on(machine)
-    bank.accept_recovery()
-    bank.wait_for_recovered()
+    bank.let_members_recover()  # The vote does not wait for the joiner on the returning Kubernetes node.
     bank.check_nothing_is_missing()
 
 

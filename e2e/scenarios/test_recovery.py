@@ -21,13 +21,13 @@ NewNetwork = Callable[..., Network]
 def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(
     network: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:
-    bank = network()
+    bank = network(spec={"recovery": {"mode": "Manual"}})
     _add_faulty_sidecars_and_an_interface(bank)
     bank.open_with_writer()
     bank.kubectl.delete("secret", ["keys"])
     branches = kill_with_two_branches(bank)
+    candidates = {volume: tx_id(it["txID"]) for volume, it in bank.choose_after_all_results().items()}
     chosen = bank.wait_for_winner()
-    candidates = {c["volume"]: tx_id(c["txID"]) for c in chosen["candidates"]}
     winner = tx_id(chosen["winner"]["txID"])
     assert chosen["winner"]["volume"] != branches.isolated
     assert winner >= tx_id(branches.committed[-1].tx_id)

@@ -85,6 +85,7 @@ async def test_documented_commands_expand_the_volumes(world: World, terminal: Te
     assert shown.count("20Gi") >= 3
     await world.watch.until("they have grown", lambda s: condition(s, "VolumesExpanding")["status"] == "False")
     assert any(condition_of(status) == "Expanding" for status in world.watch.statuses())
+    assert "deleted" not in await follow("Delete unused PVCs")  # Every PVC is in use.
     page.finish()
     await world.assert_no_data_loss()
 

@@ -42,7 +42,7 @@ def test_synchronous_network_reopens_unattended_after_two_hosts_and_then_all_hos
             bank.writer.wait_for_more()
             wait_until_witnessed(bank, agents)
             restored = reboot(bank, *machines)
-            bank.wait_for_unattended_recovery(recoveries)
+            bank.wait_for_recovered(recoveries, within=180)
             measured(f"open after the power of {hosts} returned", bank.open_after(restored))
     assert [past.get("approval") for past in bank.status()["history"]] == [None, None]
     bank.check_nothing_is_missing()

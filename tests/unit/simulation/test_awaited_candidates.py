@@ -9,6 +9,8 @@ import pytest
 from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult
 from ccf_operator.api.node_status import PodState
 from ccf_operator.api.spec import Recovery
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.recovery.waiting import is_host_lost
 from unit.simulation.cloud import production_network, time_until_winner
 from unit.simulation.scenarios import freeze_candidates, has_winner, names, opened, reconcile_until
 from unit.simulation.unattended_recovery import assert_reopens
@@ -46,6 +48,20 @@ def test_zone_failure_adds_only_seconds(zones):
     assert seconds_until_members_are_asked(history) <= seconds_until_members_are_asked(ordinary) + 15
     history.heal()
     assert_reopens(history, None)
+
+
+@pytest.mark.parametrize("is_power_cut", [False, True])
+def test_vote_waits_for_a_host_only_if_it_may_be_booting(is_power_cut):
+    history = opened(trusted=True)
+    for host in history.cluster.machines:
+        if is_power_cut or host not in ("m0", "m1"):
+            history.cluster.power_off(host)
+    for host in ("m0", "m1"):
+        history.cluster.power_on(host)
+    for pod in history.processes():
+        history.kill(pod.name)
+    reconcile_until(history, lambda: has_winner(history), passes=60)
+    assert is_host_lost(ReadOnlyContext(history.observe(), history.status)) is not is_power_cut
 
 
 def test_manual_mode_does_not_wait_for_the_failed_zone():

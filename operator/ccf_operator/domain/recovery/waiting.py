@@ -91,3 +91,21 @@ def unfinished_results(attempt: Attempt) -> list[tuple[Candidate, Judgement]]:
         )
         results.append((candidate, Judgement(result, "" if candidate in surpassed_candidates(attempt) else why, end)))
     return results
+
+
+def is_host_lost(context: ReadOnlyContext) -> bool:
+    """Return whether a host of the old service is down, and the vote should not wait for it to return.
+
+    If another host has just rebooted, this one may be booting too. That is worth a wait if only the members could trust
+    a late joiner.
+    """
+    status = context.status
+    machines = context.observation.machines
+    if machines is None:
+        return False
+    old = [(record.ended, machines.get(record.machine.name)) for record in status.service_nodes() if record.machine]
+    if any(host is None or host.out_of_service for _, host in old):
+        return True
+    has_rebooted = any(ended and not ended.disk_kept and host and host.ready for ended, host in old)
+    is_down = any(host and not host.ready for _, host in old)
+    return is_down and (status.operator_member is not None or not has_rebooted)

@@ -36,7 +36,7 @@ def find_surplus_claims(context: ReadOnlyContext) -> UnusedClaims | None:
         return None
     path = "jsonpath={.status.surplusClaims.names[*]}"
     read = kubectl_command("get", "ccfnetwork", context.name, "-o", path, namespace=context.namespace)
-    delete = kubectl_command("delete", "pvc", namespace=context.namespace)
+    delete = kubectl_command("delete", "pvc", "--ignore-not-found", namespace=context.namespace)
     return UnusedClaims(names=names[:MAX_LISTED], command=f"{read} | xargs -r {delete}")
 
 

@@ -72,5 +72,5 @@ def test_report_is_bounded_and_its_command_reads_the_current_list():
     assert len(reported(status).names) == MAX_LISTED
     assert reported(status).command == (
         "kubectl -n default get ccfnetwork bank -o 'jsonpath={.status.surplusClaims.names[*]}'"
-        " | xargs -r kubectl -n default delete pvc"
+        " | xargs -r kubectl -n default delete pvc --ignore-not-found"
     )

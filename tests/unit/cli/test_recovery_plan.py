@@ -63,6 +63,14 @@ def test_manual_mode_reports_no_loss_and_offers_other_volumes() -> None:
     assert sum("recovery pin bank bank-ledger" in command for command in commands(result)) == 2
 
 
+def test_plan_counts_the_older_volumes_that_have_no_candidate() -> None:
+    observed = observe(phases.awaiting_approval())
+    assert "Older volumes" not in rendered(observed)
+    volumes = observed.network.status.volumes
+    volumes.append(volumes[0].model_copy(update={"name": "older"}))
+    assert "Older volumes without a candidate: 1." in rendered(observed)
+
+
 def test_plan_does_not_rule_out_data_loss_before_all_candidates_finish(wording) -> None:
     observed = observe(phases.recovering())
     attempt = observed.network.status.attempt

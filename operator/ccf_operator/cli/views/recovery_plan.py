@@ -28,6 +28,7 @@ from ccf_operator.cli.views.attempt_view import describe_progress, details
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
+from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
@@ -309,9 +310,10 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     if backups := describe_backups(restored_backups(network.status)):
         parts.append(titled("Backup", *map(Text, backups)))
     if attempt is not None:
-        parts.append(
-            titled(f"Candidates of attempt {attempt.number}, best first", _ranking(network.name, attempt, now))
-        )
+        candidates = [_ranking(network.name, attempt, now)]
+        if attempt.winner is None and (older := volumes_without_candidate(network.status, attempt)):
+            candidates.append(Text(f"Older volumes without a candidate: {len(older)}."))
+        parts.append(titled(f"Candidates of attempt {attempt.number}, best first", *candidates))
     if current_plan.possible_loss:
         lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
         parts.append(titled("Possible data loss", *lines))

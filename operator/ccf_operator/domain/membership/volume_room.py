@@ -34,6 +34,8 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
     mark = context.status.high_water_mark
     # A shorter ledger may not have a snapshot yet.
     is_long = mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
+    if (attempt := context.status.attempt) is not None:  # Imported volumes have no high-water mark.
+        is_long = is_long or any(candidate.snapshot for candidate in attempt.candidates)
     if not volume.lineage or damaged or least_snapshot(context.status, context.spec) is None or not is_long:
         written = ledger
     elif volume.service == context.status.service.public_key:

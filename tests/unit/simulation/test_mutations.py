@@ -799,7 +799,7 @@ MUTATIONS = (
     Mutation(
         5,
         "a volume of a discovered configuration counts as older",
-        "domain.recovery.older_volumes.configurations_to_cover",
+        "domain.recovery.data_loss.assessment.configurations_to_cover",
         lambda attempt: [(ANY, frozenset(attempt.configuration))],
         UnitTest("simulation.test_older_volumes", "test_volume_is_older_only_with_proof", {"doubt": "discovered"}),
     ),

@@ -1,4 +1,4 @@
-"""Decides whether a candidate's older ledger files can be compared after the opening instead of before the choice.
+"""Decides whether a candidate's older ledger files can be compared after the service opens.
 
 CCF opens the service without those files. Damage in them loses nothing if another volume also holds them. A scrub finds
 that damage after the opening, and the operator then replaces the node.

@@ -12,7 +12,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.recovery.candidates import is_unschedulable
-from ccf_operator.domain.recovery.data_loss.assessment import configurations_to_cover, find_loss_below_mark
+from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_mark, possible_voters
 from ccf_operator.domain.recovery.ranking import best_candidate, ends_within, ledger_end
 
 
@@ -28,17 +28,13 @@ def is_provably_older(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     attempt = context.attempt
     if attempt.base_attempt is not None or volume.possibly_opened or volume.newer_layout is not None:
         return False
-    if not attempt.configuration or volume.name in map(attempt.node_volumes.get, _voters(attempt)):
+    if not attempt.configuration or volume.name in map(attempt.node_volumes.get, possible_voters(attempt)):
         return False
     if any(record.attempt is None for record in context.status.nodes_on_volume(volume.name)):
         return False  # The members may have trusted that node unobserved.
     if context.claim(volume.name) is None:
-        return _voters(attempt) <= attempt.node_volumes.keys()
-    return _writer(context, volume) not in (None, *_voters(attempt))
-
-
-def _voters(attempt: Attempt) -> set[str]:
-    return {node for _, nodes in configurations_to_cover(attempt) for node in nodes}
+        return possible_voters(attempt) <= attempt.node_volumes.keys()
+    return _writer(context, volume) not in (None, *possible_voters(attempt))
 
 
 def _writer(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
@@ -50,7 +46,7 @@ def _writer(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:
 def is_named(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Return whether a decision names a volume, or a configuration names the node that wrote it."""
     attempt = context.attempt
-    return volume.name in (attempt.pinned, *attempt.excluded) or _writer(context, volume) in _voters(attempt)
+    return volume.name in (attempt.pinned, *attempt.excluded) or _writer(context, volume) in possible_voters(attempt)
 
 
 def may_reduce_loss(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -69,7 +65,8 @@ def may_reduce_loss(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
         return end > ledger_end(best)
     if ledger_end(best).seqno < attempt.configuration_seqno:
         return True
-    if any(context.status.by_node_id(node) is None for node in _voters(attempt).difference(attempt.configuration)):
+    later_voters = possible_voters(attempt).difference(attempt.configuration)
+    if any(context.status.by_node_id(node) is None for node in later_voters):
         return True  # After etcd is restored, nothing shows which volume a later node has reused.
     has_lost_writes = attempt.base_high_water_mark is None or any(find_loss_below_mark(attempt, best))
     return has_lost_writes and any(_writer(context, volume) in nodes for nodes in best.survey.configurations)
@@ -99,7 +96,7 @@ def is_beaten(attempt: Attempt, candidate: Candidate) -> bool:
 def is_capacity_needed(context: ReadOnlyContext) -> bool:
     """Return whether older candidates must give way to another one, which cannot be scheduled or exceeds a quota.
 
-    After that candidate's start deadline, its host may be gone for good. Older ones then give way only if one of them
+    After that candidate's start deadline, its host may be permanently gone. Older ones then give way only if one
     has started after a long wait too, because it may have taken new capacity first.
     """
     older = {volume.name: candidate for candidate, volume in older_candidates(context)}

@@ -25,7 +25,7 @@ from ccf_operator.api.spec import RecoveryMode, StandingApproval
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.protection.write_check import lacks_ledger
-from ccf_operator.domain.recovery.data_loss.assessment import configurations_to_cover, find_loss_below_mark
+from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_mark, possible_voters
 from ccf_operator.domain.recovery.data_loss.findings import BelowHighWaterMark, LossAssessment, TooFewLedgers
 from ccf_operator.domain.recovery.ranking import recovered_candidates, surpassed_candidates
 
@@ -119,7 +119,7 @@ def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
         if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED:
             yield f"The Kubernetes node of {record.name} was deleted, which does not prove that it is powered off."
     volumes = {candidate.volume for candidate in attempt.candidates}
-    for node in sorted({node for _, nodes in configurations_to_cover(attempt) for node in nodes}):
+    for node in sorted(possible_voters(attempt)):
         known = context.status.by_node_id(node)
         if known is None or attempt.node_volumes.get(node) not in volumes:
             yield f"The operator knows no volume with the ledger of node {context.status.node_title(node)}."

@@ -82,6 +82,7 @@ def stranded_candidates(context: ReadOnlyContext) -> Iterator[tuple[Candidate, s
 def unfinished_results(attempt: Attempt) -> list[tuple[Candidate, Judgement]]:
     """Return the results of the candidates that still have none when the winner is chosen."""
     why = "The candidate had not finished. The other volumes hold all committed data."
+    surpassed = surpassed_candidates(attempt)
     results = []
     for candidate in (it for it in attempt.candidates if it.result is None):
         survey = candidate.survey
@@ -89,7 +90,7 @@ def unfinished_results(attempt: Attempt) -> list[tuple[Candidate, Judgement]]:
         result = (
             CandidateResult.SURPASSED if survey is None or is_beaten(attempt, candidate) else CandidateResult.TIMED_OUT
         )
-        results.append((candidate, Judgement(result, "" if candidate in surpassed_candidates(attempt) else why, end)))
+        results.append((candidate, Judgement(result, "" if candidate in surpassed else why, end)))
     return results
 
 

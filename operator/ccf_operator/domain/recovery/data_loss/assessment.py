@@ -315,6 +315,11 @@ def configurations_to_cover(attempt: Attempt) -> list[tuple[ConfigurationName, N
     return [(name, nodes) for nodes, name in found.items()]
 
 
+def possible_voters(attempt: Attempt) -> set[str]:
+    """Return the IDs of the nodes in any configuration that may have been active."""
+    return {node for _, nodes in configurations_to_cover(attempt) for node in nodes}
+
+
 def sound_surveys(attempt: Attempt) -> Iterator[tuple[Candidate, Survey]]:
     """Yield each candidate that has an intact ledger of this service, with its survey."""
     for candidate in attempt.candidates:

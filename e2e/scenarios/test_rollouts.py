@@ -60,17 +60,28 @@ def test_recovery_during_a_stopped_rollout_omits_the_mistyped_sidecar(governed: 
 
 
 def test_a_primary_hands_over_when_its_pod_is_deleted(network: NewNetwork) -> None:
-    """The election timeout is longer than the scenario, so only a handover can produce a new primary."""
-    bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).open_with_writer()
+    """The election timeout is longer than the scenario, so only a handover can produce a new primary.
+
+    No client writes meanwhile. The successor would lose its election if it missed a signature (`test_raft.py`).
+    """
+    bank = network(spec={"ignoreFirstSigterm": True, "consensus": {"electionTimeout": "600s"}}).open()
     if not supports(CCFVersion.parse(bank.status()["service"]["versions"]["newest"]), Capability.HANDOVER_ON_STOP):
         pytest.skip("this version of CCF does not hand over")
+    bank.write()
+    bank.wait_for("all nodes have the same commit", lambda _: _is_idle(bank))
     old = bank.primary()
     bank.kubectl.delete("pod", [old], "--wait=false")
     bank.wait_for(
         "the node has exited, and another is primary", lambda _: bank.record(old).get("ended") and bank.primary() != old
     )
     assert bank.record(old)["ended"]["exitCode"] == 0
-    bank.check_nothing_is_missing()
+    bank.write()
+    assert bank.missing() == []
+
+
+def _is_idle(network: Network) -> bool:
+    commits = {node.ask(lambda client: client.get("/node/commit"))["transaction_id"] for node in network.interfaces()}
+    return len(commits) == 1
 
 
 def test_nodes_that_crash_after_they_have_joined_are_rolled_back(governed: NewNetwork) -> None:

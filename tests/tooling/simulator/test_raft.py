@@ -482,6 +482,18 @@ class TestPreVotes:
         assert network.primary().name != "a"
         assert primary.raft.leadership is Leadership.FOLLOWER
 
+    def test_a_successor_that_misses_a_signature_loses_and_an_ordinary_election_follows(self) -> None:
+        network = Network(pre_votes=True, links=LinkQuality(delay=(0.02, 0.02)))
+        primary = network.service("a", "b", "c")
+        primary.raft.nominate_successor()
+        primary.write()
+        primary.sign()
+        primary.raft.tick(network.now + HEARTBEAT)
+        network.run(ELECTION / 4)
+        assert [peer.raft.leader for peer in network.alive()] == [None] * 3
+        network.run(3 * ELECTION)
+        assert network.primary().raft.view > 3
+
 
 class TestUnsignedEntries:
     @pytest.mark.parametrize("keeps_unsigned", [False, True])

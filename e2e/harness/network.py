@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ccf_operator.api.compatibility import with_surpassed_results
+from ccf_operator.api.compatibility import with_actual_candidates
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
@@ -110,7 +110,7 @@ class Network:
         return self.kubectl.get("ccfnetwork", self.name)
 
     def status(self) -> dict[str, Any]:
-        return with_surpassed_results(self.object().get("status") or {})
+        return with_actual_candidates(self.object().get("status") or {})
 
     def replace_status(self, status: dict[str, Any]) -> None:
         """Replace the status, for example with an earlier one."""
@@ -133,7 +133,7 @@ class Network:
         poll = self.kubectl.poller("ccfnetwork", self.name)
 
         def checked() -> dict[str, Any]:
-            status = with_surpassed_results(poll().get("status") or {})
+            status = with_actual_candidates(poll().get("status") or {})
             if not check(status):
                 raise _status_error(status)
             return status

@@ -456,7 +456,8 @@ spec:
                     - None
                   scrubInterval:
                     description: How often each volume is scrubbed. Scrubbing reads and verifies the entire ledger in a separate
-                      pod, while the node keeps running. Set 0s to disable it. `ReadWriteOncePod` volumes are never scrubbed.
+                      pod, while the node keeps running. Set 0s to disable it. Surplus volumes and `ReadWriteOncePod` volumes
+                      are never scrubbed.
                     type: string
                     maxLength: 32
                     default: 24h
@@ -560,7 +561,8 @@ spec:
                     properties:
                       allVolumesVerified:
                         description: If true, the recovery continues if every volume was read and its ledger is intact. You
-                          accept the loss of writes that had not reached any disk when the nodes failed.
+                          accept the loss of writes that had not reached any disk when the nodes failed. Older volumes that
+                          cannot reduce the loss are not read.
                         type: boolean
                         default: false
                       outOfService:
@@ -4972,6 +4974,10 @@ spec:
                         madeOf:
                           description: 'Deprecated: use `specDigest`. The operator does not write it.'
                           type: string
+                        placeholder:
+                          type: boolean
+                          description: 'Deprecated: use `status.volumes`. Marks an older volume that needs no candidate. It
+                            is listed while the attempt waits for approval, so that older plugins can pin it.'
                       required:
                       - lineage
                       - volume

@@ -13,7 +13,7 @@ from copy import deepcopy
 from functools import partial
 from typing import Any
 
-from ccf_operator.api.attempt_status import CandidateResult, CandidateStage, Opening
+from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult, CandidateStage, Opening
 from ccf_operator.api.node_status import StopReason
 
 Json = dict[str, Any]
@@ -56,7 +56,7 @@ In a status that has one of them, an old field is only a copy. It must not bring
 
 def to_stored(status: Json) -> Json:
     """Return what the operator stores for a serialised status. `from_stored` reverses it."""
-    return _update(with_deprecated_fields(status), ("attempt",), _hide_surpassed)
+    return _update(_add_placeholders(with_deprecated_fields(status)), ("attempt",), _hide_surpassed)
 
 
 def from_stored(stored: Json) -> Json:
@@ -66,7 +66,7 @@ def from_stored(stored: Json) -> Json:
     status = _update(status, ("attempt",), partial(_read_approved_loss, read_old=read_old))
     for path, names in (*_RENAMED.items(), *_NEVER_RELEASED.items()):
         status = _update(status, path, partial(_read_names, names=names, read_old=read_old))
-    return with_surpassed_results(_update(status, ("nodes",), _read_stop_reason))
+    return with_actual_candidates(_update(status, ("nodes",), _read_stop_reason))
 
 
 def needs_rewrite(stored: Json) -> bool:
@@ -81,9 +81,9 @@ def with_deprecated_fields(status: Json) -> Json:
     return _copy_prior_networks(_update(status, ("attempt",), _copy_approved_loss))
 
 
-def with_surpassed_results(stored: Json) -> Json:
-    """Return a stored status in which surpassed candidates have their result again."""
-    return _update(stored, ("attempt",), _show_surpassed)
+def with_actual_candidates(stored: Json) -> Json:
+    """Return a stored status without placeholders, in which surpassed candidates have their result again."""
+    return _update(_update(stored, ("attempt",), _drop_placeholders), ("attempt",), _show_surpassed)
 
 
 def schema_with_deprecated_fields(status_schema: Json) -> Json:
@@ -105,6 +105,11 @@ def schema_with_deprecated_fields(status_schema: Json) -> Json:
     attempt["winner"]["properties"]["approvedLoss"] = _untyped(
         "Deprecated: use `status.attempt.approvedLoss`. It has the same value."
     )
+    _fields_at(schema, ("attempt", "candidates"))["placeholder"] = {
+        "type": "boolean",
+        "description": "Deprecated: use `status.volumes`. Marks an older volume that needs no candidate. It is listed "
+        "while the attempt waits for approval, so that older plugins can pin it.",
+    }
     stop = _fields_at(schema, ("nodes",))["stop"]
     stop["enum"].append(_STRANDED)
     stop["description"] += f" {_STRANDED} is the deprecated name of {StopReason.ROLLED_BACK}."
@@ -203,6 +208,36 @@ def _show_surpassed(attempt: Json) -> Json:
         return {"result": CandidateResult.SURPASSED.value} | candidate if _is_done(candidate) else candidate
 
     return _update(attempt, ("candidates",), show) if "winner" in attempt else attempt
+
+
+def _add_placeholders(status: Json) -> Json:
+    """Released plugins pin only the volume of a candidate, so list the other volumes while a person has the choice.
+
+    After a rollback, the operator takes a placeholder for a new candidate, and starts it.
+    """
+    attempt = status.get("attempt")
+    if attempt is None or attempt.get("phase") != AttemptPhase.AWAITING_APPROVAL:
+        return status
+    candidates = attempt.get("candidates", [])
+    listed = {candidate["volume"] for candidate in candidates}
+    placeholders = [
+        _placeholder(volume)
+        for volume in status.get("volumes", ())
+        if volume.get("lineage") and volume.get("service") == attempt["baseService"] and volume["name"] not in listed
+    ]
+    return status | {"attempt": attempt | {"candidates": candidates + placeholders}} if placeholders else status
+
+
+def _placeholder(volume: Json) -> Json:
+    detail = "The volume is older, and is read only if you pin it."
+    claim = {"claimUid": volume["uid"]} if "uid" in volume else {}
+    return {"volume": volume["name"], "lineage": volume["lineage"], "placeholder": True, "detail": detail} | claim
+
+
+def _drop_placeholders(attempt: Json) -> Json:
+    if not isinstance(candidates := attempt.get("candidates"), list):
+        return attempt
+    return attempt | {"candidates": [it for it in candidates if not (isinstance(it, dict) and it.get("placeholder"))]}
 
 
 def _is_done(candidate: Json) -> bool:

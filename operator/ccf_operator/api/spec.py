@@ -182,7 +182,8 @@ class Storage(ApiModel):
     scrub_interval: Duration = Field(
         default=Duration("24h"),
         description="How often each volume is scrubbed. Scrubbing reads and verifies the entire ledger in a separate "
-        "pod, while the node keeps running. Set 0s to disable it. `ReadWriteOncePod` volumes are never scrubbed.",
+        "pod, while the node keeps running. Set 0s to disable it. Surplus volumes and `ReadWriteOncePod` volumes are "
+        "never scrubbed.",
     )
     retention: Retention = Field(
         default=Retention.KEEP_ALL,
@@ -235,7 +236,8 @@ class StandingApproval(ApiModel):
     all_volumes_verified: bool = Field(
         default=False,
         description="If true, the recovery continues if every volume was read and its ledger is intact. You accept "
-        "the loss of writes that had not reached any disk when the nodes failed.",
+        "the loss of writes that had not reached any disk when the nodes failed. Older volumes that cannot reduce the "
+        "loss are not read.",
     )
     out_of_service: OutOfServiceApproval | None = Field(
         default=None,

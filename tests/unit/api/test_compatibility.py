@@ -7,6 +7,7 @@ from copy import deepcopy
 import pytest
 
 from ccf_operator.api import crd
+from ccf_operator.api.attempt_status import Candidate
 from ccf_operator.api.compatibility import from_stored, needs_rewrite, to_stored
 from ccf_operator.api.served_fields import lacking
 from ccf_operator.api.status import NetworkStatus
@@ -96,3 +97,16 @@ def test_the_crd_marks_every_old_field_as_deprecated() -> None:
             schema = schema["items"] if step == 0 else schema["properties"][step]
         assert schema["description"].startswith("Deprecated: use ")
         assert "".join("[]" if step == 0 else f".{step}" for step in path) in lacking(served, needed, "")
+
+
+@pytest.mark.parametrize(("phase", "listed"), [("AwaitingApproval", ["new", "old"]), ("Recovering", ["new"])])
+def test_older_plugins_find_an_older_volume_among_the_candidates_while_a_person_decides(phase, listed) -> None:
+    services = {"new": "a", "old": "a", "foreign": "b"}
+    status = {
+        "attempt": {"phase": phase, "baseService": "a", "candidates": [{"volume": "new", "lineage": [0]}]},
+        "volumes": [{"name": name, "service": service, "lineage": [0]} for name, service in services.items()],
+    }
+    stored = to_stored(status)
+    assert [Candidate.model_validate(item).volume for item in stored["attempt"]["candidates"]] == listed
+    assert from_stored(stored) == status
+    assert not needs_rewrite(stored)

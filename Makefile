@@ -1,8 +1,8 @@
 # Run `make help` to list the targets. `make test` and the local test cluster require Debian or Ubuntu, Python 3.11, Go
-# and root. `make demo` can also use an existing cluster, which requires neither Go nor root.
+# and root. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 PYTHON ?= python3
 VENV := .venv
@@ -38,14 +38,22 @@ unexport PYTHONDONTWRITEBYTECODE
 export GOGC ?= 400
 SCENARIO ?=
 LANES ?= 3
-STAMP := $(VENV)/.installed-$(shell cat requirements-dev.lock pyproject.toml | sha256sum | cut -c1-16)
+STAMP := $(VENV)/.installed-$(shell cat requirements-dev.lock pyproject.toml | { sha256sum 2>/dev/null || shasum -a 256; } | cut -c1-16)
 
 help: ## List the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 24
 
+SHORT_SIMULATION := tests/unit/simulation/test_scenarios.py::test_scenario_reaches_its_expected_state \
+	tests/unit/simulation/test_histories.py::test_network_recovers_from_harmless_faults_without_data_loss
+
+# mypy uses one CPU, so it runs alongside the unit tests.
+check: lint ## Run lint, types, unit tests and a short simulation. Needs only Python: no root, Go or cluster
+	@$(MAKE) --no-print-directory --jobs=2 types unit
+	@$(MAKE) --no-print-directory simulation SIMULATED="$(SHORT_SIMULATION)" HISTORIES=$(or $(HISTORIES),5)
+
 LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 
-test: ## Run the quick suite: lint, types, unit tests, a short simulation, and the main tests of the other levels
+test: ## Run the quick suite: lint, types, unit tests, the simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
 	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component simulation contract integration e2e
 
@@ -221,7 +229,21 @@ docs: crd ## Generate the reference pages, the recovery diagram and the dashboar
 docs-site: build/docs-tools/installed ## Build the documentation site in build/site; a broken link or anchor fails the build
 	NO_MKDOCS_2_WARNING=1 build/docs-tools/bin/mkdocs build
 
-build/docs-tools/installed: hack/requirements/docs.lock
+# uv keeps the versions in an existing output file. It writes only names, versions, markers and hashes, and no index URL.
+COMPILE = build/uv-tools/bin/uv pip compile --quiet --universal --generate-hashes --no-annotate --no-header \
+	--no-emit-index-url --no-emit-find-links \
+	$(if $(filter all,$(UPGRADE)),--upgrade,$(foreach package,$(UPGRADE),--upgrade-package='$(package)'))
+LOCK = $(COMPILE) --python-version=3.11
+
+# The constraints give the image and the plugin the versions that the tests use.
+lock: build/uv-tools/installed ## Regenerate the Python lock files and keep their versions. UPGRADE="name …" or UPGRADE=all upgrades packages
+	$(LOCK) pyproject.toml --extra=dev -o requirements-dev.lock
+	$(LOCK) pyproject.toml --constraints=requirements-dev.lock -o requirements.lock
+	$(LOCK) plugin/pyproject.toml --constraints=requirements-dev.lock -o hack/requirements/plugin.lock
+	for source in hack/requirements/*.in; do $(LOCK) $$source -o $${source%.in}.lock || exit; done
+	$(COMPILE) --python-version=3.12 tests/ccf_7.in -o tests/ccf_7.lock
+
+build/%-tools/installed: hack/requirements/%.lock
 	$(PYTHON) -m venv --clear $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
 	@touch $@

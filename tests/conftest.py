@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import secrets
+import sys
 from collections.abc import Iterator
 
 import pytest
@@ -16,6 +17,7 @@ from hypothesis.internal.constants_ast import Constants
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "component: a test in tests/unit that is too slow for `make unit`")
     config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
+    config.addinivalue_line("markers", "linux: needs a feature of Linux, such as /proc; skipped on other systems")
     if "CCF_SOAK" not in os.environ:
         settings.register_profile("repeatable", derandomize=True, deadline=None)
         settings.load_profile("repeatable")
@@ -30,6 +32,11 @@ def _ignore_local_constants() -> None:
     fails if a new release needs another way.
     """
     providers._get_local_constants = Constants
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    if sys.platform != "linux" and item.get_closest_marker("linux"):
+        pytest.skip("requires Linux")
 
 
 def pytest_collection_finish() -> None:

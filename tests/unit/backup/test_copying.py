@@ -295,6 +295,7 @@ def test_service_update_at_the_start_of_a_chunk_is_not_a_new_service(tmp_path: P
     assert [one.since for one in store.manifest("first").services] == [1]
 
 
+@pytest.mark.linux
 def test_unreadable_snapshot_is_omitted_from_the_backup(volume: Path, tmp_path: Path) -> None:
     fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_42_*")))
     store = store_in(tmp_path / "store")

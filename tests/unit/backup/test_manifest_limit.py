@@ -15,6 +15,7 @@ MAIN = "import sys; from ccf_operator.backup.__main__ import main; main(sys.argv
 
 
 @pytest.mark.parametrize("kind", ["600 MB", "deep", "many empty chunks"])
+@pytest.mark.linux
 def test_oversized_manifest_is_reported_without_exhausting_memory(kind: str, tmp_path, wording) -> None:
     manifest = sparse_file(tmp_path / "bank" / "backups" / "one.json", 600_000_000)
     if kind != "600 MB":

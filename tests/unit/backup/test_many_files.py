@@ -121,6 +121,7 @@ def test_verification_passes_each_chunk_to_one_survey(rig, monkeypatch):
 
 
 @pytest.mark.parametrize("seconds", [2, REOPEN_INTERVAL])
+@pytest.mark.linux
 def test_archiver_ships_a_chunk_without_listing_the_ledger(rig, monkeypatch, seconds):
     chunk(rig.service, 1)
     monkeypatch.setattr(os, "listdir", listdir := Mock(wraps=os.listdir))

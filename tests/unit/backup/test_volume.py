@@ -49,6 +49,7 @@ def fail(monkeypatch, function, number, when=lambda *_: True):
     return failed
 
 
+@pytest.mark.linux
 def test_a_manifest_appears_only_after_its_files_are_on_disk(volume, share, monkeypatch):
     """The model keeps only what was synced: the content of a file, and the entries of a directory."""
     contents, entries, sync = set(), set(), os.fsync
@@ -75,6 +76,7 @@ def test_a_manifest_appears_only_after_its_files_are_on_disk(volume, share, monk
 
 
 @pytest.mark.parametrize("number", [errno.EPERM, errno.EOPNOTSUPP, errno.EACCES], ids=errno.errorcode.get)
+@pytest.mark.linux
 def test_a_share_needs_no_hard_links_permissions_or_directory_sync(volume, share, monkeypatch, number):
     links = fail(monkeypatch, "link", number)
     fail(monkeypatch, "chmod", errno.EPERM)
@@ -109,6 +111,7 @@ def test_a_manifest_that_appears_during_a_write_is_kept(share, monkeypatch, has_
     ],
 )
 @pytest.mark.parametrize("of_directory", [False, True])
+@pytest.mark.linux
 def test_a_failed_sync_fails_the_backup(volume, share, monkeypatch, number, failure, of_directory):
     store = open_store(Location("bank"), share)
     fail(monkeypatch, "fsync", number, lambda it: path_of(it).is_dir() == of_directory)

@@ -8,6 +8,8 @@ import pytest
 
 from terminal import CommandFailed, Terminal
 
+pytestmark = pytest.mark.linux
+
 
 @pytest.fixture
 def terminal(tmp_path: Path) -> Iterator[Terminal]:

@@ -55,6 +55,7 @@ def test_a_syntax_error_keeps_its_line_and_column() -> None:
     assert (refused.value.lineno, refused.value.colno) == (2, 3)
 
 
+@pytest.mark.linux
 def test_json_of_the_largest_size_fits_in_1_gb() -> None:
     """One emoji makes Python store every character of a text in four bytes."""
     code = """

@@ -23,6 +23,8 @@ from members import generate_member
 from unit.stage.transfers import VolumeTransfer, no_transfer
 from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, put_ledger, silent, with_snapshots
 
+pytestmark = pytest.mark.linux
+
 INTACT = survey([LEDGERS / "damaged" / "intact" / "ledger"])
 
 

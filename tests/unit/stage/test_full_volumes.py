@@ -35,6 +35,7 @@ def test_a_candidate_does_not_start_with_too_few_inodes(
     assert all(file.closed for file in opened)
 
 
+@pytest.mark.linux
 def test_a_candidate_does_not_start_where_writes_fail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     monkeypatch.setattr(tempfile, "TemporaryFile", lambda **_options: Path("/dev/full").open("wb"))  # noqa: SIM115

@@ -139,6 +139,7 @@ def test_many_files_are_synced_together_only_where_that_is_reliable(tmp_path, mo
     assert (together.call_count, separately.call_count) == syncs
 
 
+@pytest.mark.linux
 def test_failed_sync_of_a_file_system_raises():
     with pytest.raises(OSError, match=os.strerror(errno.EBADF)):
         disk_sync.call_libc("syncfs", -1)

@@ -64,6 +64,7 @@ def test_a_chunk_that_was_closed_between_two_syncs_is_synced_under_its_new_name(
     assert sync_once(syncer, synced, final=True) == ["ledger_10"]
 
 
+@pytest.mark.linux
 def test_a_new_chunk_of_a_long_ledger_needs_no_listing_and_no_older_file(tmp_path, synced, monkeypatch, has_inotify):
     monkeypatch.setattr(periodic_sync, "REMEMBERED", 3)
     monkeypatch.setattr(periodic_sync, "sync_files_in", lambda _path: synced.append("*"))
@@ -77,6 +78,7 @@ def test_a_new_chunk_of_a_long_ledger_needs_no_listing_and_no_older_file(tmp_pat
     assert listing.called is not has_inotify
 
 
+@pytest.mark.linux
 def test_a_file_whose_event_was_lost_is_synced(tmp_path, synced):
     syncer = LedgerSyncer(tmp_path)
     append(tmp_path / "a")

@@ -204,6 +204,7 @@ def test_scrub_command_fails_instead_of_reporting_damage_when_the_generation_is_
     assert "FileNotFoundError" in log.read_text()
 
 
+@pytest.mark.linux
 def test_a_snapshot_that_cannot_be_read_is_not_proven(volume: Path) -> None:
     fail_on_reading(next((volume / "gen-0" / "snapshots").glob("snapshot_42_*")))
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=3), silent)
@@ -212,6 +213,7 @@ def test_a_snapshot_that_cannot_be_read_is_not_proven(volume: Path) -> None:
     assert stage(volume, plan(1, history={"leastSnapshot": 1}), silent).exit_code is ExitCode.STAGED
 
 
+@pytest.mark.linux
 def test_scrub_command_reports_an_io_error_in_its_exit_code(volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: Path("/proc/self/mem").read_bytes())
     arguments = ["--volume", str(volume), "--writable", str(volume), "--generation", "0", "--keep-snapshots", "1"]

@@ -321,6 +321,7 @@ def test_rerun_after_a_crash_at_any_write_preserves_old_and_claimed_generations(
         assert report.outcome is Outcome.STAGED
 
 
+@pytest.mark.linux
 def test_claim_is_synced_before_any_other_file_is_created(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_ledger(tmp_path, 0, "damaged/intact")
     synced: list[str] = []

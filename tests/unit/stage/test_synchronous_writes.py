@@ -11,6 +11,8 @@ from ccf_operator.stage.staging import stage
 from ccf_operator.stage.synchronous_writes import enable_synchronous_writes, why_unsupported
 from unit.stage.volumes import COMMITTED, plan, put_ledger, silent, with_snapshots
 
+pytestmark = pytest.mark.linux
+
 
 def mountinfo(kind, options="rw"):
     return (

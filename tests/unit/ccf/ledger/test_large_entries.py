@@ -49,6 +49,7 @@ def test_a_position_table_that_claims_the_whole_file_is_damage(tmp_path, wording
     assert run_within_1_gb(SURVEY, tmp_path) == wording
 
 
+@pytest.mark.linux
 def test_an_entry_larger_than_the_address_space_is_read(tmp_path) -> None:
     start = open_file(table(NODES, 21) + b'{"status": "Trusted"}' + bytes(8) + table("public:app", HUGE), HUGE + 8)
     sparse_file(tmp_path / "ledger_1", len(start) + HUGE + 8, start)

@@ -6,6 +6,7 @@ not reported is unknown.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -17,6 +18,7 @@ from ccf_operator.api.decision import CCFRecoveryDecisionSpec, DecisionState
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
 from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
+from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, POLICIES, Kind
 from ccf_operator.domain.observation import (
     FINAL_PHASES,
     ClaimView,
@@ -106,6 +108,31 @@ def _condition(status: Mapping[str, Any], kind: str) -> Mapping[str, Any]:
     return next((c for c in status.get("conditions") or [] if c.get("type") == kind), {})
 
 
+def pod_labels(name: str, stored: Mapping[str, str]) -> dict[str, str]:
+    """Return a pod's labels, in which only a helper pod has `HELPER`, and its value is a known kind."""
+    kind = stored.get(labels.HELPER)
+    if stored.get(labels.ROLE) not in labels.READERS:
+        kind = None
+    elif kind not in POLICIES:
+        kind = _unlabeled_kind(name, stored)
+    others = {key: value for key, value in stored.items() if key != labels.HELPER}
+    return others if kind is None else {**others, labels.HELPER: kind}
+
+
+def _unlabeled_kind(name: str, stored: Mapping[str, str]) -> Kind | None:
+    """Return the kind of a helper pod from release 0.3.0 or earlier, which has no `HELPER` label."""
+    role = stored[labels.ROLE]
+    if labels.ARCHIVE_TASK in stored:
+        return KIND_BY_TASK.get(stored[labels.ARCHIVE_TASK])
+    if role == labels.Role.VERIFIER and name.endswith("-search"):
+        return Kind.SEARCHER
+    if role == labels.Role.SCRUBBER and name.endswith("-check"):
+        return Kind.WRITE_CHECKER
+    if role == labels.Role.SCRUBBER and re.search(r"-gen-\d+-scrub$", name):
+        return Kind.SPARE_SCRUBBER
+    return Kind.SCANNER if role in labels.SCANNERS else Kind(role)
+
+
 def pod_view(raw: Mapping[str, Any]) -> PodView:
     """Return the view of a pod.
 
@@ -129,7 +156,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
-        labels=dict(metadata.get("labels") or {}),
+        labels=pod_labels(metadata["name"], metadata.get("labels") or {}),
         finalizers=tuple(metadata.get("finalizers") or ()),
         deleting=metadata.get("deletionTimestamp") is not None,
         created_at=moment(metadata.get("creationTimestamp")) or _EPOCH,

@@ -8,7 +8,6 @@ name therefore never reuses a name, and CCF never sees the same address twice (C
 from __future__ import annotations
 
 import hashlib
-import re
 from dataclasses import dataclass
 
 CLIENT_PORT = 8080
@@ -117,19 +116,9 @@ def write_checker(node: str) -> str:
     return f"{node}-check"
 
 
-def is_write_checker(name: str) -> bool:
-    """Return whether `write_checker` produced this name of a scrubber."""
-    return name.endswith("-check")
-
-
 def spare_scrubber(volume: str, generation: int) -> str:
     """Return the name of the pod that verifies the ledger up to this generation on a volume without a node."""
     return f"{volume}-gen-{generation}-scrub"
-
-
-def is_spare_scrubber(name: str) -> bool:
-    """Return whether `spare_scrubber` produced this name."""
-    return re.search(r"-gen-\d+-scrub$", name) is not None
 
 
 def image_probe(network: str, digest: str) -> str:
@@ -250,8 +239,3 @@ def restorer(network: str, uid: str) -> str:
 def searcher(network: str, digest: str) -> str:
     """Return the name of the pod that searches a location for backups."""
     return f"{network}-{digest}-search"
-
-
-def is_searcher(pod: str) -> bool:
-    """Return whether `searcher` returns this name."""
-    return pod.endswith("-search")

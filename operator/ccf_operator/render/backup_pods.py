@@ -25,6 +25,7 @@ from ccf_operator.contract.backup_order import (
     dump_order,
 )
 from ccf_operator.domain.effects import RunArchivePod, SearchBackups
+from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, Kind
 from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.domain.store_location import location
 from ccf_operator.model import labels, names
@@ -110,7 +111,7 @@ def copier_pod(
         spec,
         network,
         name=names.copier(uid, backup.status.attempts),
-        role=labels.Role.COPIER,
+        kind=Kind.COPIER,
         container=_container(image, "copy", order, *_VOLUME, *_SCRATCH, *_STORE) | _sized_for(spec, volumes),
         volumes=[
             read_only_ledger_volume(node.volume),
@@ -158,7 +159,7 @@ def verifier_pod(
         spec,
         network,
         name=name,
-        role=labels.Role.VERIFIER,
+        kind=Kind.VERIFIER,
         container=_container(image, "verify", order, *arguments),
         volumes=volumes,
         service_account=service_account(destination),
@@ -185,7 +186,7 @@ def finder_pod(
         spec or CCFNetworkSpec.model_construct(**_NO_NODES),
         network,
         name=name,
-        role=labels.Role.VERIFIER,
+        kind=Kind.VERIFIER,
         container=_container(image, "find", order, *_STORE),
         volumes=[store_volume(destination)],
         service_account=service_account(destination),
@@ -208,7 +209,7 @@ def searcher_pod(
         spec,
         network,
         name=search.pod,
-        role=labels.Role.VERIFIER,
+        kind=Kind.SEARCHER,
         container=operator_container(image, ["search", "--order", order, *_STORE, "--own", *own], module="backup"),
         volumes=[store_volume(source)],
         service_account=service_account(source),
@@ -237,7 +238,7 @@ def archive_task_pod(
         spec,
         network,
         name=run.pod,
-        role=labels.Role.RESTORER if follows else labels.Role.COPIER,
+        kind=KIND_BY_TASK[run.task],
         container=operator_container(image, arguments, module="backup")
         | _sized_for(spec, status.volumes if order.volume else ()),
         volumes=volumes,
@@ -332,7 +333,7 @@ def restorer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: 
         spec,
         network,
         name=names.restorer(network.name, network.uid),
-        role=labels.Role.RESTORER,
+        kind=Kind.RESTORER,
         container=_container(image, "restore", order, *arguments),
         volumes=volumes,
         service_account=service_account(source),

@@ -14,6 +14,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
+from ccf_operator.domain.helper_pods.policy import SHARED_ROLES, Kind
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_resources import LONG_LEDGER_LIMITS, LimitRanges, helper_resources
@@ -44,7 +45,7 @@ def helper_pod(
     network: NetworkRef,
     *,
     name: str,
-    role: labels.Role,
+    kind: Kind | labels.Role,
     container: Mapping[str, Any],
     volumes: Sequence[Volume] = (),
     alongside: NodeRecord | None = None,
@@ -56,6 +57,7 @@ def helper_pod(
 
     The pod runs on the Kubernetes node of the CCF node `alongside`, where that node's volume is attached. Without
     `alongside`, it runs wherever a CCF node could. `service_account` replaces the ServiceAccount of the nodes.
+    A staging pod counts as its node, so its `kind` is the node's role.
 
     The helper pods of a confidential network are not attested, and run on any ordinary Kubernetes node. Its volumes are
     file shares, which several Kubernetes nodes can mount at once.
@@ -82,11 +84,13 @@ def helper_pod(
         body["serviceAccountName"] = account
     if spec.pods.priority_class_name is not None:
         body["priorityClassName"] = spec.pods.priority_class_name
+    role = SHARED_ROLES.get(kind) or labels.Role(kind)
+    kind_label = {labels.HELPER: kind.value} if isinstance(kind, Kind) else {}
     for_autoscaler = _for_autoscaler(role, alongside, uses_archive=labels.ARCHIVE_TASK in (extra_labels or {}))
     metadata = owned_metadata(
         network,
         name,
-        {**spec.pods.labels, labels.ROLE: role.value, **(extra_labels or {})},
+        {**spec.pods.labels, labels.ROLE: role.value, **kind_label, **(extra_labels or {})},
         {**for_autoscaler, **spec.pods.annotations, **(extra_annotations or {})},
     )
     return fitted({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": body}, spec.pods, ())

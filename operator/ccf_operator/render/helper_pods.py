@@ -13,6 +13,7 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
 from ccf_operator.domain.effects import ProbeImage
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.spec_digests import probe_digest, scanner_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
@@ -49,7 +50,7 @@ def image_probe_pod(spec: CCFNetworkSpec, network: NetworkRef, probe: ProbeImage
         spec,
         network,
         name=probe.pod,
-        role=labels.Role.PROBE,
+        kind=Kind.IMAGE_PROBE,
         container=container,
         extra_annotations={labels.SPEC_DIGEST: probe_digest(spec)},
     )
@@ -63,7 +64,7 @@ def scanner_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, volume: s
         spec,
         network,
         name=names.volume_scanner(network.name, claim_uid),
-        role=labels.Role.SCANNER,
+        kind=Kind.SCANNER,
         container=operator_container(
             image,
             ["scan", *_VOLUME, *_PROGRESS],
@@ -92,7 +93,7 @@ def history_sender_pod(
         spec,
         network,
         name=names.history_sender(receiver),
-        role=labels.Role.SENDER,
+        kind=Kind.HISTORY_SENDER,
         container=operator_container(image, arguments, name=layout.SENDER),
         volumes=[read_only_ledger_volume(source.volume), _plan_volume(joiner)],
         alongside=source,
@@ -109,7 +110,7 @@ def backfill_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, node: No
         spec,
         network,
         name=name,
-        role=labels.Role.BACKFILL,
+        kind=Kind.BACKFILL,
         container=operator_container(image, ["backfill", *_PLAN, *_PROGRESS, *_VOLUME, *_WRITABLE]),
         volumes=[ledger_volume(node.volume, [layout.VERIFIED, history]), _plan_volume(node)],
         alongside=node,
@@ -123,7 +124,7 @@ def comparer_pod(spec: CCFNetworkSpec, network: NetworkRef, image: str, node: No
         spec,
         network,
         name=names.comparer(node.name),
-        role=labels.Role.COMPARER,
+        kind=Kind.COMPARER,
         container=operator_container(image, arguments),
         volumes=[ledger_volume(node.volume, [layout.VERIFIED])],
         alongside=node,
@@ -167,7 +168,7 @@ def scrubber_pod(
         spec,
         network,
         name=names.scrubber(record.name),
-        role=labels.Role.SCRUBBER,
+        kind=Kind.SCRUBBER,
         container=operator_container(image, arguments),
         volumes=[ledger_volume(record.volume, [layout.VERIFIED, *snapshots, *map(layout.generation, remove)])],
         extra_labels={labels.WHOLE_SCRUB: "true"} if whole else None,
@@ -187,7 +188,7 @@ def write_checker_pod(
         spec,
         network,
         name=names.write_checker(record.name),
-        role=labels.Role.SCRUBBER,
+        kind=Kind.WRITE_CHECKER,
         container=operator_container(image, arguments),
         volumes=[read_only_ledger_volume(record.volume)],
         alongside=record,
@@ -202,7 +203,7 @@ def spare_scrubber_pod(
         spec,
         network,
         name=names.spare_scrubber(volume, generation),
-        role=labels.Role.SCRUBBER,
+        kind=Kind.SPARE_SCRUBBER,
         container=operator_container(image, [*_scrub_arguments(spec, generation), "--whole"]),
         volumes=[ledger_volume(volume, [layout.VERIFIED])],
     )

@@ -23,7 +23,7 @@ def staging_pod(order: NodeOrder) -> dict[str, Any]:
         spec,
         network,
         name=names.staging_pod(record.name),
-        role=role(order),
+        kind=role(order),
         container=container,
         extra_labels={
             **labels.node_labels(network, record.name, record.volume, record.generation, record.command.value),

@@ -43,6 +43,7 @@ from ccf_operator.domain.observation import (
 )
 from ccf_operator.domain.quorum.service import ServiceView, view_service
 from ccf_operator.domain.spec_digests import revision_digest
+from ccf_operator.kube.parsing import pod_labels
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.txid import TxID
@@ -85,7 +86,6 @@ def pod(name: str, **fields: Any) -> PodView:
     known: dict[str, Any] = {
         "name": name,
         "uid": f"uid-{name}",
-        "labels": {},
         "finalizers": (labels.POD_FINALIZER,),
         "deleting": False,
         "created_at": START,
@@ -97,6 +97,7 @@ def pod(name: str, **fields: Any) -> PodView:
         "stage": ContainerView(terminated=Terminated(0)),
         "ccf": ContainerView(running=True, started_at=START),
     }
+    fields["labels"] = pod_labels(name, fields.get("labels", {}))
     return PodView(**{**known, **fields})
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.cli.preflight.storage import judge_selinux
-from ccf_operator.model.labels import ARCHIVE_TASK, DO_NOT_DISRUPT, Role
+from ccf_operator.domain.helper_pods.policy import Kind
+from ccf_operator.model.labels import ARCHIVE_TASK, DO_NOT_DISRUPT
 from ccf_operator.render.helper_pod_builder import helper_pod
 from unit.render import orders
 
@@ -13,17 +14,17 @@ LEVEL = {"level": "s0:c1,c2,c3"}
 
 
 @pytest.mark.parametrize(
-    ("role", "labels", "annotations", "expected"),
+    ("kind", "labels", "annotations", "expected"),
     [
-        pytest.param(Role.COPIER, {}, {}, "true", id="backup"),
-        pytest.param(Role.RESTORER, {}, {}, "true", id="restore"),
-        pytest.param(Role.RESTORER, {}, {DO_NOT_DISRUPT: "30m"}, "30m", id="the user's value"),
-        pytest.param(Role.RESTORER, {ARCHIVE_TASK: "follow"}, {}, None, id="a follower never finishes"),
+        pytest.param(Kind.COPIER, {}, {}, "true", id="backup"),
+        pytest.param(Kind.RESTORER, {}, {}, "true", id="restore"),
+        pytest.param(Kind.RESTORER, {}, {DO_NOT_DISRUPT: "30m"}, "30m", id="the user's value"),
+        pytest.param(Kind.FOLLOWER, {ARCHIVE_TASK: "follow"}, {}, None, id="a follower never finishes"),
     ],
 )
-def test_karpenter_waits_for_backups_and_restores(role, labels, annotations, expected):
+def test_karpenter_waits_for_backups_and_restores(kind, labels, annotations, expected):
     spec = orders.spec(pods={"annotations": annotations})
-    pod = helper_pod(spec, orders.NETWORK, name="helper", role=role, container={}, extra_labels=labels)
+    pod = helper_pod(spec, orders.NETWORK, name="helper", kind=kind, container={}, extra_labels=labels)
     assert pod["metadata"]["annotations"].get(DO_NOT_DISRUPT) == expected
 
 
@@ -42,5 +43,5 @@ def test_check_warns_on_eks_auto_mode_without_an_selinux_level(provisioner, pods
 
 def test_helper_pod_has_the_selinux_level_of_the_network():
     spec = orders.spec(pods={"seLinuxOptions": LEVEL})
-    pod = helper_pod(spec, orders.NETWORK, name="helper", role=Role.SENDER, container={})
+    pod = helper_pod(spec, orders.NETWORK, name="helper", kind=Kind.HISTORY_SENDER, container={})
     assert pod["spec"]["securityContext"]["seLinuxOptions"] == LEVEL

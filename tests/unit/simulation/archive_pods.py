@@ -24,6 +24,7 @@ from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result, T
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.effects import RunArchivePod
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
+from ccf_operator.kube.parsing import pod_labels
 from ccf_operator.model import labels
 from unit.simulation.bucket_model import Connection
 from unit.simulation.ccf_model import Generation, Log, has_opened, last_tx_id, read_lineage, recoveries_in, service_of
@@ -300,7 +301,7 @@ class ArchivePod:
         pending = PodView(
             name=self.effect.pod,
             uid=self.uid,
-            labels={labels.ROLE: role.value, labels.ARCHIVE_TASK: self.task.value},
+            labels=pod_labels(self.effect.pod, {labels.ROLE: role.value, labels.ARCHIVE_TASK: self.task.value}),
             finalizers=(),
             deleting=False,
             created_at=self.created_at,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput, Terminated
 from ccf_operator.model import labels
 
@@ -56,7 +57,7 @@ def _view(name: str, pod: Probe) -> PodView:
     return PodView(
         name=name,
         uid=pod.uid,
-        labels={labels.ROLE: labels.Role.PROBE.value},
+        labels={labels.ROLE: labels.Role.PROBE.value, labels.HELPER: Kind.IMAGE_PROBE},
         finalizers=(),
         deleting=False,
         created_at=pod.created_at,

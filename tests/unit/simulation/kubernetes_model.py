@@ -25,6 +25,7 @@ from ccf_operator.domain.observation import (
 from ccf_operator.domain.rollout.revisions import revision_of
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.staging_pods import needs_staging_pod
+from ccf_operator.kube.parsing import pod_labels
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from simulator.versions import Version
@@ -1002,7 +1003,7 @@ def _scanner_view(name: str, pod: Scanner) -> PodView:
     return PodView(
         name=name,
         uid=pod.uid,
-        labels={labels.ROLE: pod.role.value},
+        labels=pod_labels(name, {labels.ROLE: pod.role.value}),
         finalizers=(),
         deleting=False,
         created_at=pod.created_at,

@@ -5,36 +5,35 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import timedelta
-from enum import Enum, auto
+from enum import Enum, StrEnum, auto
 from typing import Literal
 
 from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.observation import PodView
-from ccf_operator.model import names
 from ccf_operator.model.backoff import Backoff
-from ccf_operator.model.labels import ARCHIVE_TASK, ROLE, SCANNERS, Role
+from ccf_operator.model.labels import HELPER, Role
 
 
-class Kind(Enum):
-    """A kind of helper pod."""
+class Kind(StrEnum):
+    """A kind of helper pod, and the value of its `HELPER` label."""
 
-    SCANNER = auto()
-    IMAGE_PROBE = auto()
-    SEARCHER = auto()
-    RESTORER = auto()
-    HISTORY_SENDER = auto()
-    BACKFILL = auto()
-    COMPARER = auto()
-    SCRUBBER = auto()
-    SPARE_SCRUBBER = auto()
-    WRITE_CHECKER = auto()
-    COPIER = auto()
-    VERIFIER = auto()
-    ARCHIVER = auto()
-    HANDOVER = auto()
-    CLAIMER = auto()
-    FOLLOWER = auto()
+    SCANNER = "scanner"
+    IMAGE_PROBE = "probe"
+    SEARCHER = "searcher"
+    RESTORER = "restorer"
+    HISTORY_SENDER = "sender"
+    BACKFILL = "backfill"
+    COMPARER = "comparer"
+    SCRUBBER = "scrubber"
+    SPARE_SCRUBBER = "spare-scrubber"
+    WRITE_CHECKER = "write-checker"
+    COPIER = "copier"
+    VERIFIER = "verifier"
+    ARCHIVER = "archiver"
+    HANDOVER = "handover"
+    CLAIMER = "archive-claimer"
+    FOLLOWER = "follower"
 
 
 class FromSpec(Enum):
@@ -133,29 +132,19 @@ KIND_BY_TASK: Mapping[str, Kind] = {
     Task.FOLLOW: Kind.FOLLOWER,
 }
 
-_KIND_BY_ROLE: Mapping[str, Kind] = {
-    **dict.fromkeys(SCANNERS, Kind.SCANNER),
-    Role.PROBE: Kind.IMAGE_PROBE,
-    Role.RESTORER: Kind.RESTORER,
-    Role.SENDER: Kind.HISTORY_SENDER,
-    Role.BACKFILL: Kind.BACKFILL,
-    Role.COMPARER: Kind.COMPARER,
-    Role.SCRUBBER: Kind.SCRUBBER,
-    Role.COPIER: Kind.COPIER,
-    Role.VERIFIER: Kind.VERIFIER,
+SHARED_ROLES: Mapping[str, Role] = {
+    Kind.SEARCHER: Role.VERIFIER,
+    Kind.SPARE_SCRUBBER: Role.SCRUBBER,
+    Kind.WRITE_CHECKER: Role.SCRUBBER,
+    **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.CLAIMER), Role.COPIER),
+    Kind.FOLLOWER: Role.RESTORER,
 }
+"""The kinds without a role of the same name. They use one that egress policies and released plugins know."""
 
 
 def kind_of(pod: PodView) -> Kind | None:
     """Return the kind of a helper pod, or None for any other pod."""
-    kind = _KIND_BY_ROLE.get(pod.labels.get(ROLE, ""))
-    if kind is not None and ARCHIVE_TASK in pod.labels:
-        return KIND_BY_TASK.get(pod.labels[ARCHIVE_TASK])
-    if kind is Kind.VERIFIER and names.is_searcher(pod.name):
-        return Kind.SEARCHER
-    if kind is Kind.SCRUBBER and names.is_write_checker(pod.name):
-        return Kind.WRITE_CHECKER
-    return Kind.SPARE_SCRUBBER if kind is Kind.SCRUBBER and names.is_spare_scrubber(pod.name) else kind
+    return Kind(pod.labels[HELPER]) if HELPER in pod.labels else None
 
 
 def resolve(duration: timedelta | FromSpec, recovery: Recovery | None) -> timedelta:

@@ -14,10 +14,11 @@ from ccf_operator.contract.volume_annotation import read_annotation
 from ccf_operator.domain.adoption.volume_scan import UNPLACED, scan_changes, scan_failure, scan_progress
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod
+from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import ClaimView, ContainerView, PodView, ReadProgress, Terminated
 from ccf_operator.domain.spec_digests import scanner_digest
 from ccf_operator.model import names
-from ccf_operator.model.labels import ROLE, VOLUME_ANNOTATION, Role
+from ccf_operator.model.labels import HELPER, ROLE, VOLUME_ANNOTATION, Role
 from ccf_operator.model.txid import TxID
 from unit.domain.given import START, at, claim, context, pod, spec
 
@@ -30,7 +31,7 @@ SCHEDULING_TIMEOUT = UNPLACED.total_seconds()
 
 def scanner(container: ContainerView = UNREPORTED, **fields: Any) -> PodView:
     named = pod(names.volume_scanner("bank", CLAIM.uid), phase="Pending", ccf=UNREPORTED, stage=UNREPORTED)
-    return replace(named, labels={ROLE: Role.SCANNER.value}, scanner=container, **fields)
+    return replace(named, labels={ROLE: Role.SCANNER.value, HELPER: Kind.SCANNER}, scanner=container, **fields)
 
 
 def exited_with(message: dict[str, Any] | str) -> ContainerView:

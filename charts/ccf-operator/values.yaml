@@ -17,18 +17,18 @@ fullnameOverride: ""
 # Names of image pull Secrets for the operator's image, in the release namespace.
 imagePullSecrets: []
 
-# Number of operator replicas. With 2, a standby replica runs on another Kubernetes node if possible, and takes over
+# Number of operator replicas. With 2, a passive replica runs on another Kubernetes node if possible, and takes over
 # about 8 seconds after the leader fails. With 1, Kubernetes detects a lost Kubernetes node after 40 seconds and starts
 # a new replica 10 seconds later.
 replicas: 1
 
 leaderElection:
-  # Seconds without a renewal after which a standby replica takes the Lease. It must be at least three times each
+  # Seconds without a renewal after which a passive replica takes the Lease. It must be at least three times each
   # interval. The operator adds up to 30 seconds while the API server is slow. With one replica, there is no Lease.
   leaseDurationSeconds: 7
   # Seconds between two renewals of the Lease by the leader.
   renewIntervalSeconds: 1
-  # Seconds between two reads of the Lease by a standby replica.
+  # Seconds between two reads of the Lease by a passive replica.
   pollIntervalSeconds: 0.5
 
 # Number of operator shards. Increase it if one operator cannot handle all your networks. Each shard has `replicas`

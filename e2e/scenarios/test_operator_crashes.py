@@ -55,7 +55,7 @@ def _step(status: dict[str, Any]) -> tuple[str, str] | None:
 
 @pytest.fixture
 def two_operators(environment: Environment) -> Iterator[Operator]:
-    """A leader and a standby operator, on different Kubernetes nodes."""
+    """A leader and a passive replica, on different Kubernetes nodes."""
     environment.set_chart_value("replicas", 2)
     yield environment.operator
     install(environment)
@@ -63,7 +63,7 @@ def two_operators(environment: Environment) -> Iterator[Operator]:
 
 @pytest.mark.extended
 @pytest.mark.alone
-def test_standby_operator_recovers_the_network_after_the_leader_host_is_lost(
+def test_passive_replica_recovers_the_network_after_the_leader_host_is_lost(
     network: NewNetwork, two_operators: Operator, measured: Measured
 ) -> None:
     bank = network(spec={"recovery": {"quorumLossWindow": "3s", "startDeadline": "10s"}}).open_with_writer()

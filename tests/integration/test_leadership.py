@@ -70,7 +70,7 @@ async def stands_by(one: OperatorProcess) -> bool:
     return await leads(one) is False
 
 
-async def test_standby_operator_takes_over_when_the_leader_is_killed_or_stopped(
+async def test_passive_replica_takes_over_when_the_leader_is_killed_or_stopped(
     start: Start,
     gateway: Gateway,
     namespace: str,

@@ -26,8 +26,8 @@ from ccf_operator.controller.observe.observer import Clock, Observer
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.controller.orphaned_pods import OrphanedPods
+from ccf_operator.controller.replicas.event_buffer import EventBuffer
 from ccf_operator.controller.replicas.leadership import Leadership
-from ccf_operator.controller.replicas.standby import Standby
 from ccf_operator.controller.settings import Settings
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.decide import decide
@@ -57,7 +57,7 @@ class Operator:
         self.settings, self.definitions, self.leadership = settings, definitions, leadership
         self._gateway, self.clock, self.metrics = gateway, clock, metrics
         self.gaps = WatchGaps()
-        self.standby = Standby()
+        self.event_buffer = EventBuffer()
         self.loops = NetworkLoops(self._build)
         self.cache = WatchCache()
         self.cache.hosts.on_change = self.loops.hosts_changed
@@ -106,7 +106,7 @@ class Operator:
             rights = RoleBindingFinalizers(self._gateway, self.settings.role_binding, self.settings.namespaces)
             self._rights = asyncio.create_task(rights.run(), name="rights")
         with self.metrics.leading():
-            self.standby.take_over()
+            self.event_buffer.take_over()
             await asyncio.Future()
 
     async def close(self) -> None:

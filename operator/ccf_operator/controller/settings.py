@@ -56,7 +56,7 @@ class Settings(BaseSettings):
         ge=1,
         le=MAX_DURATION,
         validation_alias="CCF_OPERATOR_LEASE_DURATION_SECONDS",
-        description="the whole seconds without a renewal after which a standby replica takes the Lease",
+        description="the whole seconds without a renewal after which a passive replica takes the Lease",
     )
     lease_renew_interval: float = Field(
         default=LeaseTimes.renew_interval,
@@ -70,7 +70,7 @@ class Settings(BaseSettings):
         ge=0.1,
         allow_inf_nan=False,
         validation_alias="CCF_OPERATOR_LEASE_POLL_INTERVAL_SECONDS",
-        description="the seconds between two reads of the Lease by a standby replica",
+        description="the seconds between two reads of the Lease by a passive replica",
     )
     shard: Shard = Field(
         default=ALL,

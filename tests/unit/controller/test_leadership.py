@@ -106,7 +106,7 @@ class Cluster:
         while True:
             await leadership.lead(work, asyncio.Event())
 
-    async def start_leader_and_standby(self) -> None:
+    async def start_leader_and_passive_replica(self) -> None:
         self.start("a")
         await self.after(25)
         self.start("b")
@@ -145,7 +145,7 @@ async def test_one_replica_leads_and_the_other_takes_over_at_any_latency(latency
 @on_fake_clock
 async def test_the_leader_stays_when_the_api_server_degrades(trouble: str, seed: int) -> None:
     cluster, dice = Cluster(), random.Random(seed)
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     await cluster.after(dice.random())
     cluster.fault = {
         "step": slow(lambda: 9.9),
@@ -163,7 +163,7 @@ async def test_the_leader_stays_when_the_api_server_degrades(trouble: str, seed:
 async def test_a_replica_stays_active_when_slow_requests_also_time_out(seed: int) -> None:
     """Several timeouts in a row look like a dead leader, so the leader can change."""
     cluster, dice = Cluster(), random.Random(seed)
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     cluster.fault = slow(lambda: dice.uniform(4, 11))
     for _ in range(300):
         assert await cluster.after(1)
@@ -177,7 +177,7 @@ async def test_a_replica_stays_active_when_slow_requests_also_time_out(seed: int
 @on_fake_clock
 async def test_an_outage_changes_neither_the_leader_nor_a_later_takeover(how: Answer | str, seconds: int) -> None:
     cluster = Cluster()
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     cluster.fault = failing(how)
     await cluster.after(seconds)
     cluster.fault = healthy
@@ -212,7 +212,7 @@ async def test_replicas_work_while_only_the_lease_is_unusable(
 @on_fake_clock
 async def test_a_leader_stops_only_when_it_sees_another_holder() -> None:
     cluster = Cluster()
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     cluster.fault = failing("refused", lambda replica, *_: replica == "a")
     assert await cluster.after(30) == {"a", "b"}
     cluster.fault = healthy
@@ -223,7 +223,7 @@ async def test_a_leader_stops_only_when_it_sees_another_holder() -> None:
 @on_fake_clock
 async def test_leadership_settles_when_the_active_replica_delays_its_own_requests(latency: int) -> None:
     cluster = Cluster()
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     cluster.fault = lambda replica, *_: asyncio.sleep(latency if replica in cluster.active else 0.01)
     await cluster.after(120)
     settled = list(cluster.activations)
@@ -236,7 +236,7 @@ async def test_leadership_settles_when_the_active_replica_delays_its_own_request
 @on_fake_clock
 async def test_a_leader_that_shuts_down_releases_the_lease(latency: float, moment: float) -> None:
     cluster = Cluster(answer_delay=latency)
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     await cluster.after(moment)
     cluster.tasks["a"].cancel()
     assert await cluster.after(0.6 + 5 * latency) == {"b"}
@@ -260,7 +260,7 @@ async def test_a_released_lease_is_not_taken_again_during_shutdown() -> None:
 @on_fake_clock
 async def test_a_deleted_lease_is_recreated() -> None:
     cluster = Cluster()
-    await cluster.start_leader_and_standby()
+    await cluster.start_leader_and_passive_replica()
     cluster.server.objects.clear()
     assert await cluster.after(3) == {cluster.lease["holderIdentity"]}
 
@@ -275,7 +275,7 @@ async def test_each_shard_has_one_leader_on_a_slow_api_server() -> None:
 
 
 @on_fake_clock
-async def test_a_standby_replica_respects_the_duration_that_the_leader_is_configured_with() -> None:
+async def test_a_passive_replica_respects_the_duration_that_the_leader_is_configured_with() -> None:
     cluster = Cluster(times=LeaseTimes(duration=60, renew_interval=20))
     cluster.start("a")
     await cluster.after(1)

@@ -1,1 +1,1 @@
-"""Running several operators: leader election, the standby replica and sharding."""
+"""Running several operators: leader election, the passive replica and sharding."""

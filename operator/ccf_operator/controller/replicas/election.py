@@ -4,7 +4,7 @@ The Lease only avoids duplicate work, because each status is written by compare-
 requests, but without an active replica no network is recovered. The rules therefore prefer two to none:
 
 1. An active replica stops only when it sees that another replica has the Lease. Failed requests never stop it.
-2. A standby replica takes the Lease when it has not changed for the Lease duration. The duration grows with the delays
+2. A passive replica takes the Lease when it has not changed for the Lease duration. The duration grows with the delays
    that either replica measures, so a slow API server does not make the leader look dead.
 3. A replica that can reach the API server but cannot use the Lease becomes active without it.
 
@@ -43,7 +43,7 @@ class LeaseTimes:
     renew_interval: float = 1.0
     """The pause between two renewals."""
     poll_interval: float = 0.5
-    """The pause between two reads by a standby replica. This bounds the takeover after a clean shutdown."""
+    """The pause between two reads by a passive replica. This bounds the takeover after a clean shutdown."""
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ class LeaseView:
 class Role(Enum):
     """What a replica is doing."""
 
-    STANDBY = auto()
+    PASSIVE = auto()
     LEADER = auto()
     ACTIVE_WITHOUT_LEASE = auto()
 
@@ -71,7 +71,7 @@ class Election:
     times: LeaseTimes
     answered_at: float = 0.0
     """When the replica last renewed the Lease, saw another holder, or started to wait."""
-    role: Role = Role.STANDBY
+    role: Role = Role.PASSIVE
     lease: LeaseView | None = None
     """The Lease as it was last read, or None if it was never read."""
     unchanged_for: float = 0.0
@@ -86,7 +86,7 @@ class Election:
     @property
     def is_active(self) -> bool:
         """Whether the replica should manage the networks."""
-        return self.role is not Role.STANDBY
+        return self.role is not Role.PASSIVE
 
     @property
     def pause(self) -> float:
@@ -117,7 +117,7 @@ class Election:
 
     def started(self, now: float) -> Election:
         """Record that the replica has started to wait for the Lease, possibly after it was active."""
-        return replace(self, role=Role.STANDBY, answered_at=now)
+        return replace(self, role=Role.PASSIVE, answered_at=now)
 
     def read(self, lease: LeaseView, now: float) -> Election:
         """Record a successful read of the Lease."""
@@ -125,11 +125,11 @@ class Election:
             return replace(self, lease=lease)
         after = replace(self._answered(now), lease=lease, unchanged_for=0.0)
         if self.role is Role.LEADER:
-            return replace(after, role=Role.STANDBY, lost_at=(*self.lost_at[-1:], now))
+            return replace(after, role=Role.PASSIVE, lost_at=(*self.lost_at[-1:], now))
         if self.lease is None:  # One read does not show whether the holder is alive.
             return replace(after, unusable_since=None)
         if lease.version != self.lease.version:
-            return replace(after, role=Role.STANDBY, unusable_since=None)
+            return replace(after, role=Role.PASSIVE, unusable_since=None)
         longest = self.pause + MAX_UNOBSERVED
         after = replace(after, unchanged_for=self.unchanged_for + min(now - self.answered_at, longest))
         # Reading an expired Lease does not show that it is usable, because writes may still fail.
@@ -141,7 +141,7 @@ class Election:
         return replace(self._answered(now), role=Role.LEADER, lease=lease, unusable_since=None)
 
     def unusable(self, now: float) -> Election:
-        """Record that a standby replica's Lease request failed, and that the API server answered another request."""
+        """Record that a passive replica's Lease request failed, and that the API server answered another request."""
         if self.unusable_since is None:
             return replace(self, unusable_since=now)
         durations = UNUSABLE_DURATIONS if self.lease is not None and self._is_other(self.lease) else 1

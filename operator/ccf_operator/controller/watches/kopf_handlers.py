@@ -13,7 +13,7 @@ from typing import Any
 import kopf
 
 from ccf_operator.controller.components import Operator
-from ccf_operator.controller.replicas.standby import Handler
+from ccf_operator.controller.replicas.event_buffer import Handler
 from ccf_operator.kube.connection import WatchLogin
 from ccf_operator.kube.ownership import network_name
 from ccf_operator.kube.parsing import machine_view
@@ -65,13 +65,13 @@ def registry(operator: Operator, cluster_kinds: Set[str]) -> kopf.OperatorRegist
     def once_leading(plural: str, when: Any, api_version: str = labels.API_VERSION) -> Callable[[Handler], None]:
         """Register a handler that receives its events only after this replica becomes the leader.
 
-        Handlers that start workers need this. The other handlers only wake existing workers, and a standby has none.
+        Handlers that start workers need this. The other handlers only wake workers, and a passive replica has none.
         """
 
         def register(handler: Handler) -> None:
             @kopf.on.event(api_version, plural, registry=handlers, id=handler.__name__, when=when)
             async def deliver(event: kopf.RawEvent, **_: Any) -> None:
-                operator.standby.deliver(event, handler)
+                operator.event_buffer.deliver(event, handler)
 
         return register
 
@@ -91,11 +91,11 @@ def registry(operator: Operator, cluster_kinds: Set[str]) -> kopf.OperatorRegist
         if raw["kind"] in CLUSTER_KINDS or in_shard(raw, network_of(raw)):
             operator.cache.show(event)
             # Record now that the watch has listed and may have missed events. The `network` handler cannot do this,
-            # because on a standby replica it runs only at the takeover.
+            # because on a passive replica it runs only at the takeover.
             if event["type"] is None and raw["kind"] == labels.KIND:
                 operator.gaps.listed()
 
-    # Register the cache handlers first, so that a woken loop finds the event in the cache. They also run on a standby
+    # Register the cache handlers first, so that a woken loop finds the event in the cache. They also run on a passive
     # replica.
     for group, version, plural in (
         *((labels.GROUP, "v1alpha1", plural) for plural in (labels.PLURAL, labels.DECISION_PLURAL)),

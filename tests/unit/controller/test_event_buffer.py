@@ -3,17 +3,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ccf_operator.controller.replicas.standby import Standby
+from ccf_operator.controller.replicas.event_buffer import EventBuffer
 
 
 def test_takeover_replays_the_latest_state_of_existing_objects_and_forwards_later_events() -> None:
-    standby, seen = Standby(), []
+    event_buffer, seen = EventBuffer(), []
 
     def handler(event: Mapping[str, Any]) -> None:
         seen.append(event["object"]["says"])
 
     def deliver(kind: str | None, uid: str, **content: str) -> None:
-        standby.deliver({"type": kind, "object": {"metadata": {"uid": uid}, **content}}, handler)
+        event_buffer.deliver({"type": kind, "object": {"metadata": {"uid": uid}, **content}}, handler)
 
     deliver(None, "unreadable")
     deliver(None, "a", says="old")
@@ -21,7 +21,7 @@ def test_takeover_replays_the_latest_state_of_existing_objects_and_forwards_late
     deliver("MODIFIED", "a", says="new")
     deliver("DELETED", "b", says="short-lived")
     assert seen == []
-    standby.take_over()
+    event_buffer.take_over()
     assert seen == ["new"]
     deliver("DELETED", "a", says="gone")
     assert seen == ["new", "gone"]

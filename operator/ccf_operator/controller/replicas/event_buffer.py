@@ -14,7 +14,7 @@ Handler = Callable[[Mapping[str, Any]], None]
 """Receives a watch event, which has a `type` and an `object`."""
 
 
-class Standby:
+class EventBuffer:
     """Keeps the latest event for each existing object until the takeover, and delivers events directly after it."""
 
     def __init__(self) -> None:

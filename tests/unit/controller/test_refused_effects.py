@@ -183,8 +183,6 @@ def test_repeated_refusal_keeps_the_first_time_and_the_latest_reason() -> None:
 def test_events_and_signatures_are_exempt_from_backoff(effect: Effect) -> None:
     refusals = RefusedEffects(Clock())
     refuse(refusals, effect)
-    refusals.keep([effect])
-    refusals.done(effect)
     assert refusals.standing == ()
     assert refusals.is_due(effect, dependencies(effect, OBSERVATION))
 

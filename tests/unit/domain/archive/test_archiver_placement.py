@@ -40,6 +40,12 @@ def network(node=None, status=None, **observed):
     return given.context(stored, **{"after": 60, "archive": archive(), "answers": given.quorum(*"bac")} | observed)
 
 
+def damaged(*nodes):
+    """Return the status fields after a scrub found damage on the volumes of these nodes."""
+    check = LedgerCheck(at=given.START, generation=0, damage="A chunk is corrupted.")
+    return {"volumes": [given.volume(f"v-{name}", check=check if name in nodes else None) for name in "abc"]}
+
+
 def changes(pod=None, **fields):
     """Return what happens to an archiver that was created alongside b, and the node of its replacement."""
     [create], changed = archiver_changes(network()), network(**fields)
@@ -66,6 +72,13 @@ CASES = {
     "node is unresponsive": ({"answers": given.quorum("a", "c")}, [DELETED, "a"]),
     "response is pending": ({"answers": given.quorum("a", "c") | {"b": PENDING}}, []),
     "node is behind": ({"answers": given.quorum("a", "c") | given.quorum("b", commit="2.9")}, [DELETED, "a"]),
+    "volume is damaged": ({"status": damaged("b")}, [DELETED, "a"]),
+    "only an unresponsive node is intact": (
+        {"status": damaged("a", "b"), "answers": given.quorum("b", "a")},
+        [DELETED, "c"],
+    ),
+    "new primary is damaged": ({"status": ELECTED | damaged("c"), "after": 301}, []),
+    "every volume is damaged": ({"status": damaged("a", "b", "c")}, []),
     "drain": ({"machines": {"b": given.machine("b", cordoned=True)}}, [DELETED, "a"]),
     "briefly unschedulable": ({"pod": UNSCHEDULABLE, "after": 5}, []),
     "unschedulable": ({"pod": UNSCHEDULABLE}, [DELETED, "c"]),

@@ -13,7 +13,7 @@ _INTERRUPTION = re.compile(r'"\w+":|exited with code (0|137|143|255)\.|container
 """What release 0.3.0 stored as the problem of a killed scrubber: its JSON log, its exit code or the kubelet's note."""
 
 
-class ClaimedGeneration(StatusModel):
+class ReservedGeneration(StatusModel):
     """A generation on a volume that belongs to a node which is not recorded in the status."""
 
     generation: int = Field(description="Number of the generation.")
@@ -179,7 +179,7 @@ class VolumeRecord(StatusModel):
         description="Generations whose files were deleted according to `spec.storage.retention`. At most the newest "
         "64 are listed.",
     )
-    claimed: Internal[list[ClaimedGeneration]] = Field(
+    claimed: Internal[list[ReservedGeneration]] = Field(
         default_factory=list,
         description="Generations that `stage` found to belong to nodes which are not recorded in this status.",
     )

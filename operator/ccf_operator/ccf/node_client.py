@@ -81,9 +81,9 @@ async def ask(
     if silence is not None and found:
         unusable.append(UnusableAnswer.of(f"GET {path}", None, problems[-1]))
     if _reports_wrong_id(found, identity):
-        claim = f"the node reports ID {found['state'].node_id[:8]}, which does not match its certificate"
-        problems.append(f"/node/state: {claim}")
-        unusable = [UnusableAnswer.of("GET /node/state", 200, claim)]
+        mismatch = f"the node reports ID {found['state'].node_id[:8]}, which does not match its certificate"
+        problems.append(f"/node/state: {mismatch}")
+        unusable = [UnusableAnswer.of("GET /node/state", 200, mismatch)]
         found.clear()
     answers = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
     return replace(answers, reached=False, impostor=True, certificate_expires_at=None) if impostor else answers

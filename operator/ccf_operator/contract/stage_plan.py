@@ -99,7 +99,7 @@ class HistoryPlan:
 
 @dataclass(frozen=True)
 class StagePlan:
-    """The plan for one node: which generation it claims, and which generations it recovers from.
+    """The plan for one node: which generation it reserves, and which generations it recovers from.
 
     `lineage` lists the generations of the old ledger, oldest first, and is set only for `Recover`. `possibly_opened`
     lists generations of failed attempts, whose service may have been opened without the operator seeing it.

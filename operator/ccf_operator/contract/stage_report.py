@@ -106,7 +106,7 @@ class SurveyReport:
 
 
 @dataclass(frozen=True)
-class GenerationClaim:
+class Reservation:
     """A generation on the volume that already belongs to a node.
 
     The fields other than `generation` come from the generation's manifest file, and are None if that is unreadable.
@@ -118,7 +118,7 @@ class GenerationClaim:
     recovery_count: int | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """Return the claim as it appears in a report."""
+        """Return the reservation as it appears in a report."""
         return {
             "generation": self.generation,
             "node": self.node,
@@ -151,7 +151,7 @@ class Report:
     """The result of one run of `stage`.
 
     `survey` is None if no ledger was surveyed. `error` explains any outcome other than Staged. If the plan is outdated,
-    `claims` lists the generations that other nodes have claimed, newest first.
+    `reservations` lists the generations that other nodes have reserved, newest first.
     """
 
     outcome: Outcome
@@ -159,7 +159,7 @@ class Report:
     survey: SurveyReport | None = None
     error: str | None = None
     copied: tuple[str, ...] = ()
-    claims: tuple[GenerationClaim, ...] = ()
+    reservations: tuple[Reservation, ...] = ()
     alive: tuple[str, ...] = ()
     """The nodes that are still writing to the volume, as far as their names are known.
 
@@ -188,8 +188,8 @@ class Report:
         report: dict[str, Any] = {"version": VERSION, "generation": self.generation, "outcome": self.outcome.value}
         if self.error is not None:
             report["error"] = self.error
-        if self.claims:
-            report["claims"] = [claim.to_json() for claim in self.claims]
+        if self.reservations:
+            report["claims"] = [reservation.to_json() for reservation in self.reservations]
         if self.alive:
             report["alive"] = list(self.alive)
         if self.copied:
@@ -225,7 +225,7 @@ def parse_report(text: str) -> Report | None:
             survey=_parse_survey(survey) if survey is not None else None,
             error=str(found["error"]) if found.get("error") is not None else None,
             copied=_texts(found.get("copied")),
-            claims=tuple(map(_parse_claim, found.get("claims") or ())),
+            reservations=tuple(map(_parse_reservation, found.get("claims") or ())),
             alive=_texts(found.get("alive")),
             snapshot=_number(found.get("snapshot")),
             missing_bytes=_number(found.get("missingBytes")),
@@ -258,9 +258,9 @@ def _parse_survey(found: dict[str, Any]) -> SurveyReport:
     )
 
 
-def _parse_claim(found: dict[str, Any]) -> GenerationClaim:
+def _parse_reservation(found: dict[str, Any]) -> Reservation:
     node, command, count = found.get("node"), found.get("command"), found.get("recoveryCount")
-    return GenerationClaim(
+    return Reservation(
         generation=int(found["generation"]),
         node=str(node) if node is not None else None,
         command=str(command) if command is not None else None,

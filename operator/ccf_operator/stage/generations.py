@@ -1,6 +1,6 @@
 """Manages the generations on a volume, each stored in `gen-<n>/{manifest.json,ledger,snapshots,history}`.
 
-The plan, which the operator writes, assigns a generation to a node. The node's `stage` container claims (reserves) that
+The plan, which the operator writes, assigns a generation to a node. The node's `stage` container reserves that
 generation by creating its manifest. No other node ever writes to that generation.
 """
 
@@ -17,7 +17,7 @@ from ccf_operator.ccf.ledger.unfinished import clean_copy
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED, generation_number
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import StagePlan
-from ccf_operator.contract.stage_report import GenerationClaim
+from ccf_operator.contract.stage_report import Reservation
 from ccf_operator.model.node_command import Command
 from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.stage.durable_files import copy_file, create_file, make_directory, write_pieces
@@ -28,37 +28,37 @@ SURVEY = "survey.json"
 FOLLOWS_ARCHIVE = "followsArchive"
 """The field that marks the manifest of a generation that a follower has copied from an archive."""
 
-CLAIMS = 8
-"""The maximum number of claimed generations that an `Outdated` error lists.
+MAX_RESERVATIONS = 8
+"""The maximum number of reserved generations that an `Outdated` error lists.
 
 The newest ones are listed, because they show how far the plan is behind the volume.
 """
 
 
-class Claimed(Exception):
-    """The generation is already claimed, by a node that ran or by a `stage` container that was interrupted."""
+class Reserved(Exception):
+    """The generation is already reserved, by a node that ran or by a `stage` container that was interrupted."""
 
 
 class Outdated(Exception):
-    """The plan is older than the volume, because other nodes claimed generations that it does not include.
+    """The plan is older than the volume, because other nodes reserved generations that it does not include.
 
-    `claims` lists those generations, newest first.
+    `reservations` lists those generations, newest first.
     """
 
-    def __init__(self, claims: list[GenerationClaim]) -> None:
-        named = [f"gen-{it.generation} is claimed by {it.node or 'an unknown node'}" for it in claims]
+    def __init__(self, reservations: list[Reservation]) -> None:
+        named = [f"gen-{it.generation} is claimed by {it.node or 'an unknown node'}" for it in reservations]
         super().__init__(f"The plan is older than the volume: {', '.join(named)}.")
-        self.claims = claims
+        self.reservations = reservations
 
 
 class Missing(Exception):
     """A generation of the lineage is not on this volume."""
 
 
-def claim(volume: Path, plan: StagePlan) -> Path:
+def reserve(volume: Path, plan: StagePlan) -> Path:
     """Reserve the plan's generation for this node by creating its directory and manifest. Return the directory.
 
-    Raises Claimed if the directory is not empty, even if an interrupted run of the same plan filled it. A second run
+    Raises Reserved if the directory is not empty, even if an interrupted run of the same plan filled it. A second run
     cannot distinguish those files from files that a node wrote. Raises OSError.
     """
     directory = volume / directory_name(plan.generation)
@@ -67,29 +67,29 @@ def claim(volume: Path, plan: StagePlan) -> Path:
         make_directory(directory)
     except FileExistsError:
         if directory.is_symlink() or not directory.is_dir() or any(directory.iterdir()):
-            raise Claimed(_claimant(directory)) from None
+            raise Reserved(_describe_owner(directory)) from None
     try:
         create_file(directory / MANIFEST, json.dumps(manifest, indent=1, sort_keys=True).encode())
     except FileExistsError:
-        raise Claimed(_claimant(directory)) from None
+        raise Reserved(_describe_owner(directory)) from None
     sync_directory(volume)
     return directory
 
 
 def require_current_plan(volume: Path, plan: StagePlan) -> None:
-    """Raise Outdated if another plan claimed this plan's generation or a later one. Raises OSError.
+    """Raise Outdated if another plan reserved this plan's generation or a later one. Raises OSError.
 
-    A claim by the same plan is not an error here. It means that the kubelet restarted the pod.
+    A reservation by the same plan is not an error here. It means that the kubelet restarted the pod.
     """
-    found = [it for it in _claims(volume) if it.generation >= plan.generation and not _is_own(volume, plan, it)]
+    found = [it for it in _reservations(volume) if it.generation >= plan.generation and not _is_own(volume, plan, it)]
     if found:
-        raise Outdated(found[:CLAIMS])
+        raise Outdated(found[:MAX_RESERVATIONS])
 
 
-def _claims(volume: Path) -> list[GenerationClaim]:
-    """Return the claimed generations of a volume, newest first."""
+def _reservations(volume: Path) -> list[Reservation]:
+    """Return the reserved generations of a volume, newest first."""
     numbers = generation_numbers(volume)
-    return [_as_claimed(volume, it) for it in numbers if any((volume / directory_name(it)).iterdir())]
+    return [_as_reserved(volume, it) for it in numbers if any((volume / directory_name(it)).iterdir())]
 
 
 def generation_numbers(volume: Path) -> list[int]:
@@ -98,10 +98,10 @@ def generation_numbers(volume: Path) -> list[int]:
     return sorted((number for number in named if number is not None), reverse=True)
 
 
-def _as_claimed(volume: Path, number: int) -> GenerationClaim:
+def _as_reserved(volume: Path, number: int) -> Reservation:
     manifest = read_manifest(volume, number)
     node, command, count = manifest.get("node"), manifest.get("command"), manifest.get("recoveryCount")
-    return GenerationClaim(
+    return Reservation(
         generation=number,
         node=node[:64] if isinstance(node, str) else None,
         command=command[:16] if isinstance(command, str) else None,
@@ -109,18 +109,18 @@ def _as_claimed(volume: Path, number: int) -> GenerationClaim:
     )
 
 
-def _is_own(volume: Path, plan: StagePlan, claimed: GenerationClaim) -> bool:
-    """Return whether this same plan claimed the generation.
+def _is_own(volume: Path, plan: StagePlan, reserved: Reservation) -> bool:
+    """Return whether this same plan reserved the generation.
 
-    An unreadable manifest comes from an interrupted claim. A manifest without `plannedAt` comes from a previous
+    An unreadable manifest comes from an interrupted reservation. A manifest without `plannedAt` comes from a previous
     operator release.
     """
-    if claimed.generation != plan.generation:
+    if reserved.generation != plan.generation:
         return False
-    if claimed.node is None:
+    if reserved.node is None:
         return True
     planned_at = read_manifest(volume, plan.generation).get("plannedAt")
-    return claimed.node == plan.node and planned_at in (None, plan.planned_at)
+    return reserved.node == plan.node and planned_at in (None, plan.planned_at)
 
 
 def read_manifest(volume: Path, number: int) -> dict[str, Any]:
@@ -198,7 +198,7 @@ def copy_tail(lineage: Lineage, directory: Path, unfinished: Mapping[Path, int])
     return [file.settled_name for file in lineage.tail]
 
 
-def _claimant(directory: Path) -> str:
+def _describe_owner(directory: Path) -> str:
     try:
         node = json.loads((directory / MANIFEST).read_bytes())["node"]
     except (OSError, ValueError, KeyError, TypeError):

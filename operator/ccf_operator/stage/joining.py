@@ -323,7 +323,7 @@ def _clean_up_earlier_joiners(volume: Path, needed: Set[str]) -> None:
 
 
 def _never_written(volume: Path) -> Iterator[Path]:
-    """Yield the generations that joiners claimed and whose ledger directory is empty."""
+    """Yield the generations that joiners reserved and whose ledger directory is empty."""
     for number in generation_numbers(volume):
         ledger = volume / directory_name(number) / LEDGER
         if (

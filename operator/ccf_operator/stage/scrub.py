@@ -190,7 +190,7 @@ def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], ke
 
 
 def _empty(generation: Path) -> None:
-    """Delete a generation's data. Keep its manifest, so that the generation cannot be claimed again."""
+    """Delete a generation's data. Keep its manifest, so that the generation cannot be reserved again."""
     held = [generation / name for name in (LEDGER, HISTORY, SNAPSHOTS) if (generation / name).is_dir()]
     if held and not (generation / REMOVED).exists():
         create_file(generation / REMOVED, b"")

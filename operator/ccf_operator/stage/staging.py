@@ -1,4 +1,4 @@
-"""Prepares one generation for a node: claims it, surveys the ledger, copies files and builds the report."""
+"""Prepares one generation for a node: reserves it, surveys the ledger, copies files and builds the report."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ccf_operator.stage import generations
 from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.comparison import deferrable_files, is_recent_copy_of_archive, list_uncompared
 from ccf_operator.stage.durable_files import create_file
-from ccf_operator.stage.generations import Claimed, Missing, Outdated
+from ccf_operator.stage.generations import Missing, Outdated, Reserved
 from ccf_operator.stage.history import (
     find_starting_point,
     ledger_directories,
@@ -58,7 +58,7 @@ def stage(
 ) -> Report:
     """Prepare the generation that the operator's plan assigns to a node, and return the report for the operator.
 
-    Failures are returned in the report instead of being raised. A generation that was claimed stays claimed after a
+    Failures are returned in the report instead of being raised. A generation that was reserved stays reserved after a
     failure, so no node can use it. `reading` tracks the progress. `receive` gets the files that a joiner's volume
     lacks.
     """
@@ -67,7 +67,7 @@ def stage(
         check_volume(volume)
         generations.require_current_plan(volume, plan)
         refuse_full_volume(volume, plan)
-        directory = generations.claim(volume, plan)
+        directory = generations.reserve(volume, plan)
         say("claimed", generation=plan.generation, node=plan.node, command=plan.command)
         generations.prepare(directory, plan)
         # This precedes all copies, because CCF appends to copied files and only new files inherit the setting.
@@ -82,9 +82,9 @@ def stage(
             create_file(directory / generations.SURVEY, json.dumps(report.to_json(), indent=1).encode())
         return report
     except Outdated as outdated:
-        return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), claims=tuple(outdated.claims))
-    except Claimed as claimed:
-        return Report(Outcome.CLAIMED, plan.generation, error=str(claimed))
+        return Report(Outcome.OUTDATED, plan.generation, error=str(outdated), reservations=tuple(outdated.reservations))
+    except Reserved as reserved:
+        return Report(Outcome.CLAIMED, plan.generation, error=str(reserved))
     except ActiveWriterFound as written:
         return Report(
             Outcome.WRITTEN, plan.generation, error=str(written)[:_MAX_ERROR_LENGTH], alive=written.alive[:_MAX_NAMES]

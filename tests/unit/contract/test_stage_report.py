@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from ccf_operator.contract.stage_report import (
     LIMIT,
-    GenerationClaim,
     Outcome,
     Report,
+    Reservation,
     SurveyReport,
     parse_report,
     termination_message,
@@ -133,9 +133,9 @@ def test_any_report_is_valid_json_within_the_size_limit(
     assert json.loads(text)["outcome"] == "Failed"
 
 
-def test_generation_claims_with_multibyte_text_fit_the_size_limit() -> None:
-    claims = tuple(GenerationClaim(n, "\U0001f600" * 64, "x", 1) for n in range(8))
-    text = termination_message(Report(Outcome.OUTDATED, 1, error="\U0001f600" * 900, claims=claims))
+def test_generation_reservations_with_multibyte_text_fit_the_size_limit() -> None:
+    reservations = tuple(Reservation(n, "\U0001f600" * 64, "x", 1) for n in range(8))
+    text = termination_message(Report(Outcome.OUTDATED, 1, error="\U0001f600" * 900, reservations=reservations))
     assert len(text.encode()) <= LIMIT
     assert json.loads(text)["claims"][0]["generation"] == 0
 

@@ -392,7 +392,7 @@ def _move_file(source: Path, target: Path) -> None:
     source.rename(target)
 
 
-def _unclaimed(volume: Path, plan: Any) -> Path:
+def _unreserved(volume: Path, plan: Any) -> Path:
     directory = volume / f"gen-{plan.generation}"
     directory.mkdir(exist_ok=True)
     return directory
@@ -1181,8 +1181,8 @@ MUTATIONS = (
     Mutation(
         11,
         "stage takes any directory",
-        "stage.generations.claim",
-        _unclaimed,
+        "stage.generations.reserve",
+        _unreserved,
         UnitTest("stage.test_staging", "test_a_generation_with_content_and_no_manifest_is_refused"),
     ),
     Mutation(

@@ -13,8 +13,8 @@ import pytest
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.stage_report import (
     DiskSpaceReport,
-    GenerationClaim,
     Outcome,
+    Reservation,
     parse_report,
     termination_message,
 )
@@ -206,7 +206,7 @@ def test_a_plan_that_is_older_than_the_volume_is_refused(
     report = stage(tmp_path, plan(**planned), silent)
     assert report.outcome is Outcome.OUTDATED
     number = claimed["generation"]
-    assert report.claims[0] == GenerationClaim(
+    assert report.reservations[0] == Reservation(
         number, f"bank-abcde-{number}", claimed.get("command", "Recover"), recovery_count=4
     )
     assert f"gen-{number}" in report.error
@@ -224,7 +224,7 @@ def test_report_lists_only_the_newest_eight_later_claims(tmp_path: Path) -> None
     for number in range(1, 13):
         put_ledger(tmp_path, number, "damaged/intact")
     report = stage(tmp_path, plan(0, "Start"), silent)
-    assert [it.generation for it in report.claims] == [12, 11, 10, 9, 8, 7, 6, 5]
+    assert [it.generation for it in report.reservations] == [12, 11, 10, 9, 8, 7, 6, 5]
 
 
 def test_a_generation_with_content_and_no_manifest_is_refused(tmp_path: Path) -> None:

@@ -30,7 +30,7 @@ from ccf_operator.domain.nodes.durability import planned_durability
 from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, only_reads
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, view_service
-from ccf_operator.domain.status_repair.stale_status import describe_evidence, is_newer_than, read_claims
+from ccf_operator.domain.status_repair.stale_status import describe_evidence, is_newer_than, read_reservations
 from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
 
 
@@ -139,7 +139,7 @@ def _records(context: ReadOnlyContext) -> list[NodeRecord]:
     Skip a pod whose `stage` init container exited because other nodes had already used its generation or a later one.
     Such a pod was planned from an outdated status and never ran CCF.
     """
-    pods = [p for p in context.observation.pods.values() if not read_claims(p.stage.terminated)]
+    pods = [p for p in context.observation.pods.values() if not read_reservations(p.stage.terminated)]
     return [_merge_with_status(context, record) for record in records_from_pods(pods, context.uid)]
 
 

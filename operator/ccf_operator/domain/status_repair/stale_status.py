@@ -17,9 +17,9 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.restore_status import Outdated, OutdatedEvidence
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import ClaimedGeneration, VolumeRecord
+from ccf_operator.api.volume_status import ReservedGeneration, VolumeRecord
 from ccf_operator.ccf.states import ServiceState, StartupState
-from ccf_operator.contract.stage_report import ExitCode, GenerationClaim, parse_report
+from ccf_operator.contract.stage_report import ExitCode, Reservation, parse_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.orphaned_volumes import has_started_network
 from ccf_operator.domain.context import ReadOnlyContext
@@ -216,9 +216,9 @@ def _check_config_maps(context: ReadOnlyContext) -> Iterator[Evidence]:
 
 def _check_volumes(context: ReadOnlyContext, observed: ServiceView) -> Iterator[Evidence]:
     for volume in context.status.volumes:
-        for claimed in volume.claimed:
-            writer = f"node {claimed.node}" if claimed.node else "a node that left no manifest"
-            what = f"Directory gen-{claimed.generation} belongs to {writer}, but the status does not record that."
+        for reserved in volume.claimed:
+            writer = f"node {reserved.node}" if reserved.node else "a node that left no manifest"
+            what = f"Directory gen-{reserved.generation} belongs to {writer}, but the status does not record that."
             yield Evidence(f"volume of {volume.name}", what)
     known = {volume.name for volume in context.status.volumes}
     for name, claim in sorted(context.observation.claims.items()):
@@ -515,18 +515,18 @@ def _next_generation(status: NetworkStatus, volume: VolumeRecord) -> int:
 # Findings of the `stage` container
 
 
-def foreign_claims(context: ReadOnlyContext, volume: VolumeRecord) -> list[ClaimedGeneration]:
+def foreign_reservations(context: ReadOnlyContext, volume: VolumeRecord) -> list[ReservedGeneration]:
     """Return the generations on a volume that, according to `stage`, belong to nodes that the status does not know."""
     known = list(volume.claimed)
     for record in context.status.nodes_on_volume(volume.name):
         pod = context.pod(record)
-        for claimed in read_claims(pod.stage.terminated) if pod is not None else ():
-            if _is_unknown(context.status, record, volume, claimed) and claimed not in known:
-                known.append(claimed)
+        for reserved in read_reservations(pod.stage.terminated) if pod is not None else ():
+            if _is_unknown(context.status, record, volume, reserved) and reserved not in known:
+                known.append(reserved)
     return sorted(known, key=lambda it: it.generation)
 
 
-def read_claims(terminated: Terminated | None) -> list[ClaimedGeneration]:
+def read_reservations(terminated: Terminated | None) -> list[ReservedGeneration]:
     """Return the generations of other nodes that made the `stage` init container refuse to start a node.
 
     `stage` refuses if another node has already used this node's generation or a later one, which means that the node
@@ -535,24 +535,24 @@ def read_claims(terminated: Terminated | None) -> list[ClaimedGeneration]:
     if terminated is None or terminated.exit_code != ExitCode.OUTDATED:
         return []
     report = parse_report(terminated.message)
-    return [_claimed(claim) for claim in report.claims] if report is not None else []
+    return [_reserved(reservation) for reservation in report.reservations] if report is not None else []
 
 
-def _claimed(found: GenerationClaim) -> ClaimedGeneration:
+def _reserved(found: Reservation) -> ReservedGeneration:
     recoveries = found.recovery_count
     if recoveries is not None and found.command == Command.RECOVER:
         recoveries += 1
-    return ClaimedGeneration(generation=found.generation, node=found.node, recoveries=recoveries)
+    return ReservedGeneration(generation=found.generation, node=found.node, recoveries=recoveries)
 
 
-def _is_unknown(status: NetworkStatus, record: NodeRecord, volume: VolumeRecord, claimed: ClaimedGeneration) -> bool:
+def _is_unknown(status: NetworkStatus, record: NodeRecord, volume: VolumeRecord, reserved: ReservedGeneration) -> bool:
     """Return whether the status cannot account for this generation. Each generation is assigned once, to one node."""
     if any(
-        other.generation == claimed.generation and other.name == claimed.node and other is not record
+        other.generation == reserved.generation and other.name == reserved.node and other is not record
         for other in status.nodes_on_volume(volume.name)
     ):
         return False
-    return claimed.generation == record.generation or claimed.generation >= _next_generation(status, volume)
+    return reserved.generation == record.generation or reserved.generation >= _next_generation(status, volume)
 
 
 def is_newer_than(context: ReadOnlyContext, recoveries: int, key: str) -> bool:
@@ -563,5 +563,5 @@ def is_newer_than(context: ReadOnlyContext, recoveries: int, key: str) -> bool:
             return True
         if identity.recovery_count == recoveries and identity.fingerprint not in (None, key):
             return True
-    claimed = [it for volume in context.status.volumes for it in volume.claimed]
-    return any(it.recoveries is None or it.recoveries > recoveries for it in claimed)
+    reserved = [it for volume in context.status.volumes for it in volume.claimed]
+    return any(it.recoveries is None or it.recoveries > recoveries for it in reserved)

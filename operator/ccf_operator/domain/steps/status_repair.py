@@ -20,7 +20,7 @@ from ccf_operator.domain.status_repair.edited_status import corrected_lineage, i
 from ccf_operator.domain.status_repair.rebuild_status import RebuiltStatus, rebuild_status
 from ccf_operator.domain.status_repair.stale_status import (
     find_evidence,
-    foreign_claims,
+    foreign_reservations,
     staleness_events,
     updated_staleness,
 )
@@ -41,7 +41,7 @@ def repair_status(draft: Draft) -> None:
     corrections.correct_node_ids(draft)
     for volume in status.volumes:
         volume.lineage = corrected_lineage(draft, volume)
-        volume.claimed = foreign_claims(draft, volume)
+        volume.claimed = foreign_reservations(draft, volume)
         volume.next_generation = generation_above_records(status, volume)
     status.counters = counters_above_records(draft)
     evidence = find_evidence(draft)

@@ -9,7 +9,7 @@ from ccf_operator.api.node_status import Backfill, NodeRecord, StopReason
 from ccf_operator.api.rollout_status import Revision, RolloutPhase, RolloutStatus
 from ccf_operator.api.service_status import LedgerVersions, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
-from ccf_operator.api.volume_status import ClaimedGeneration, LedgerCheck, ScrubFailure
+from ccf_operator.api.volume_status import LedgerCheck, ReservedGeneration, ScrubFailure
 from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MAX_REMOVED, ScrubReport, dump_report
 from ccf_operator.contract.stage_report import ExitCode
@@ -474,7 +474,7 @@ def test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval(
     )
     nodes = [record("a", serving=True, joined_at=START, generation=7)]
     of = network(committed=500, nodes=nodes, prior_networks=[prior])
-    of.volumes = [volume("v-a", (7,), possibly_opened=[3], claimed=[ClaimedGeneration(generation=5)])]
+    of.volumes = [volume("v-a", (7,), possibly_opened=[3], claimed=[ReservedGeneration(generation=5)])]
     update_ledger_checks(ctx := context_with(of, finished_scrubber(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
     assert ctx.status.high_water_mark is not None
     ctx.status.high_water_mark.tx_id = TxID(2, 900)

@@ -391,7 +391,7 @@ class Start(StatusModel):
     to_site: str | None = Field(default=None, description="Destination of a switchover.")
 
 
-class ClaimState(StrEnum):
+class ArchiveClaimState(StrEnum):
     """Whether a recovery attempt may rely on owning the archive."""
 
     PENDING = "Pending"
@@ -405,7 +405,7 @@ class ClaimState(StrEnum):
 class ArchiveClaim(StatusModel):
     """What a recovery attempt knows about the network's archive."""
 
-    state: ClaimState = Field(default=ClaimState.PENDING, description="State of the claim.")
+    state: ArchiveClaimState = Field(default=ArchiveClaimState.PENDING, description="State of the claim.")
     since: Moment = Field(description="Time when the claim was last requested or confirmed, or failed.")
     problem: str | None = Field(default=None, description="Why the claim or the handover last failed.")
     tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="Last archived TxID of the service.")
@@ -531,7 +531,7 @@ class Attempt(RecoveryBase):
     @property
     def is_handing_over(self) -> bool:
         """Return whether a switchover has chosen its ledger."""
-        return self.claim is not None and self.claim.state is ClaimState.HANDING_OVER
+        return self.claim is not None and self.claim.state is ArchiveClaimState.HANDING_OVER
 
     @property
     def approver(self) -> str:

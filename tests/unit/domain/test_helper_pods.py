@@ -30,7 +30,7 @@ ROLES = {
     Kind.WRITE_CHECKER: Role.SCRUBBER,
     Kind.COPIER: Role.COPIER,
     Kind.VERIFIER: Role.VERIFIER,
-    **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.CLAIMER), Role.COPIER),
+    **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER), Role.COPIER),
     Kind.FOLLOWER: Role.RESTORER,
 }
 WITH_CONTAINER = [kind for kind in Kind if kind is not Kind.HISTORY_SENDER]
@@ -136,7 +136,7 @@ def test_only_pods_that_check_a_ledger_fail_when_they_are_deleted():
 @pytest.mark.parametrize("kind", Kind)
 def test_missing_pods_are_created_and_unwanted_pods_are_deleted(kind):
     of = helper(kind, RUNNING)
-    is_immediate = kind in (Kind.SPARE_SCRUBBER, Kind.ARCHIVER, Kind.HANDOVER, Kind.CLAIMER)
+    is_immediate = kind in (Kind.SPARE_SCRUBBER, Kind.ARCHIVER, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER)
     deletion = DeletePod(of.name, of.uid, 0 if is_immediate else None)
     assert changes(kind, [WantedPod(of.name, CREATE)]) == [CREATE]
     assert changes(kind, [WantedPod(of.name)]) == []

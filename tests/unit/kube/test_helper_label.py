@@ -26,7 +26,7 @@ RELEASED = {
     Kind.VERIFIER: ("verify-backup-0a1b2c3d4e-1", {ROLE: "verifier"}),
     Kind.ARCHIVER: ("bank-archive-0a1b2c3d", {ROLE: "copier", ARCHIVE_TASK: "archive"}),
     Kind.HANDOVER: ("bank-handover-0a1b2c3d", {ROLE: "copier", ARCHIVE_TASK: "handover"}),
-    Kind.CLAIMER: ("bank-claim-0a1b2c3d", {ROLE: "copier", ARCHIVE_TASK: "claim"}),
+    Kind.ARCHIVE_CLAIMER: ("bank-claim-0a1b2c3d", {ROLE: "copier", ARCHIVE_TASK: "claim"}),
     Kind.FOLLOWER: ("bank-follow-0a1b2c3d", {ROLE: "restorer", ARCHIVE_TASK: "follow"}),
 }
 

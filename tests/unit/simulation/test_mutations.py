@@ -2011,14 +2011,14 @@ MUTATIONS = (
     Mutation(
         33,
         "a winner is chosen without a claim",
-        "domain.archive.claim.claim_hold",
+        "domain.archive.claim.archive_claim_hold",
         lambda _context: None,
         _active_site("test_no_winner_is_chosen_until_the_claim_succeeds", fault="outage"),
     ),
     Mutation(
         33,
         "a claim from before the choice counts for the winner",
-        "domain.steps.active_site.repeat_claim",
+        "domain.steps.active_site.repeat_archive_claim",
         lambda _draft: None,
         _active_site("test_members_are_not_asked_on_a_claim_from_before_the_choice"),
     ),

@@ -126,7 +126,7 @@ _MUTATIONS = {
     ),
     "a site that is cut off recovers without its claim": (
         _script("west has replaced east", "repair", "store outage", "advice"),
-        {f"{_DOMAIN}.steps.active_site.updated_claim": lambda _: None},
+        {f"{_DOMAIN}.steps.active_site.updated_archive_claim": lambda _: None},
         "fork",
     ),
     "a failover overrides a recovery that it has not seen": (

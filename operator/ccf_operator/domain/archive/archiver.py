@@ -63,7 +63,7 @@ def archiver_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     yield from helper_pod_changes(observation, wanted, Kind.ARCHIVER)
 
 
-def attempt_above_claims(context: ReadOnlyContext) -> int:
+def attempt_above_archive_claims(context: ReadOnlyContext) -> int:
     """Return the next attempt's number, raised above a claim that stops the archiver and that the status has lost."""
     reports = filter(None, map(final_report, own_pods(context.observation, Kind.ARCHIVER)))
     return max([context.status.counters.next_attempt, *(one.stopped_by + 1 for one in reports if one.stopped_by)])

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import ArchiveClaim, AttemptPhase, ClaimState
+from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, AttemptPhase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.site_status import SiteStatus
@@ -41,12 +41,12 @@ AWAITED_FOR = timedelta(seconds=45)
 """How long the attempt waits for a result before the claim counts as failed."""
 
 
-def needs_claim(context: ReadOnlyContext) -> bool:
+def needs_archive_claim(context: ReadOnlyContext) -> bool:
     """Return whether the network has an archive, or was a site when its service last ran."""
     return context.observation.archive is not None or context.status.archive is not None
 
 
-def claim_obstacle(context: ReadOnlyContext) -> str | None:
+def archive_claim_obstacle(context: ReadOnlyContext) -> str | None:
     """Return why the CCFArchive no longer leads to the archive in which another site would have taken over."""
     if context.status.archive is not None and site_name(context) is None:
         return "The volumes belong to a site, but the network has no CCFArchive with spec.site. Create it."
@@ -57,13 +57,13 @@ def claim_obstacle(context: ReadOnlyContext) -> str | None:
     return None
 
 
-def claim_pod(context: ReadOnlyContext) -> ArchivePod:
+def archive_claim_pod(context: ReadOnlyContext) -> ArchivePod:
     """Describe the attempt's claim pod. The winner is part of its order, so no earlier result counts for the winner."""
     attempt = context.attempt
     found = archive_pod(
         context,
         Task.CLAIM,
-        only_reads=claim_obstacle(context) is not None,
+        only_reads=archive_claim_obstacle(context) is not None,
         ends_epoch=attempt.claim.epoch if attempt.claim and attempt.claim.epoch is not None else -1,
         attempt=attempt.number,
         service=attempt.base_service,
@@ -97,20 +97,20 @@ def _repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
     return replace(pod, wanted=replace(pod.wanted, outdated=True)) if is_due else pod
 
 
-def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
+def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
     """Return the attempt's claim with the latest result of its pod. Until then, the last known end counts."""
     attempt, now = context.attempt, context.now
     claim = attempt.claim.model_copy() if attempt.claim is not None else ArchiveClaim(since=now)
-    if (problem := claim_obstacle(context)) is not None:
-        if claim.state is not ClaimState.WAIVED:
-            claim.state, claim.problem = ClaimState.FAILED, problem
+    if (problem := archive_claim_obstacle(context)) is not None:
+        if claim.state is not ArchiveClaimState.WAIVED:
+            claim.state, claim.problem = ArchiveClaimState.FAILED, problem
         return claim
     if context.status.archive is not None and is_just_promoted(context):
-        claim.state, claim.tx_id = ClaimState.CONFIRMED, context.status.archive.tx_id
+        claim.state, claim.tx_id = ArchiveClaimState.CONFIRMED, context.status.archive.tx_id
         return claim
-    pod = closing_pod(context) or claim_pod(context)
+    pod = closing_pod(context) or archive_claim_pod(context)
     if (report := pod.final) is not None and pod.done_at is not None and now - pod.done_at <= VALID_FOR:
-        claim.state, claim.since, claim.problem = ClaimState.CONFIRMED, pod.done_at, None
+        claim.state, claim.since, claim.problem = ArchiveClaimState.CONFIRMED, pod.done_at, None
         if report.service == attempt.base_service:
             claim.tx_id = report.tx_id
         elif report.recovery_count is not None and report.recovery_count >= attempt.base_recovery_count:
@@ -120,27 +120,27 @@ def updated_claim(context: ReadOnlyContext) -> ArchiveClaim:
         claim.tx_id = claim.tx_id or last.tx_id
     failure = failure_of(context, pod)
     claim.problem = failure or claim.problem
-    if claim.state is ClaimState.CONFIRMED and now - claim.since > VALID_FOR:
-        claim.state, claim.since = ClaimState.PENDING, now
+    if claim.state is ArchiveClaimState.CONFIRMED and now - claim.since > VALID_FOR:
+        claim.state, claim.since = ArchiveClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
     is_retry = pod.pod is not None and pod.pod.created_at - claim.since > ARCHIVE_RETRY
     fails_early = (is_retry or site_name(context) is not None) and failure is not None
-    if claim.state is ClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
-        claim.state = ClaimState.FAILED
+    if claim.state is ArchiveClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
+        claim.state = ArchiveClaimState.FAILED
         claim.since = now
         claim.problem = claim.problem or f"Pod {pod.wanted.name} has not finished."
     return claim
 
 
-def claim_hold(context: ReadOnlyContext) -> AttemptState | None:
+def archive_claim_hold(context: ReadOnlyContext) -> AttemptState | None:
     """Return what the attempt waits for if its claim does not allow it to choose a winner or to ask the members."""
     attempt, claim = context.attempt, context.attempt.claim
     has_winner = attempt.winner is not None
-    if claim is None or not needs_claim(context):
+    if claim is None or not needs_archive_claim(context):
         return None
-    if claim.state is ClaimState.PENDING:
+    if claim.state is ArchiveClaimState.PENDING:
         return AttemptState(AttemptPhase.JOINING if has_winner else AttemptPhase.RECOVERING, Reason.CLAIMING_ARCHIVE)
-    if claim.state is not ClaimState.FAILED or context.status.archive is None:
+    if claim.state is not ArchiveClaimState.FAILED or context.status.archive is None:
         return None
     phase = AttemptPhase.JOINING if has_winner else AttemptPhase.AWAITING_APPROVAL
     return AttemptState(phase, Reason.ARCHIVE_UNREACHABLE, claim.problem or "", waiver_token(context.uid, attempt))
@@ -150,9 +150,9 @@ def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
     """Return the report of a claim or an archiver that shows this site as the owner at the current destination."""
     observation = context.observation
     status = context.status
-    if status.attempt is not None and claim_obstacle(context) is not None:
+    if status.attempt is not None and archive_claim_obstacle(context) is not None:
         return None
-    for pod in own_pods(observation, Kind.ARCHIVER if status.attempt is None else Kind.CLAIMER):
+    for pod in own_pods(observation, Kind.ARCHIVER if status.attempt is None else Kind.ARCHIVE_CLAIMER):
         report = final_report(pod) or observation.archive_reports.get(pod.name)
         if report is None or report.error or (found := report.ownership) is None or found.handed_to is not None:
             continue
@@ -169,7 +169,7 @@ def find_takeover(context: ReadOnlyContext) -> tuple[ArchiveReport, str | None] 
     The pod of an earlier attempt counts too, unless an administrator has since fenced the owner that it found.
     """
     fenced = context.status.promotion.fenced_epoch if context.status.promotion is not None else None
-    for pod in own_pods(context.observation, Kind.HANDOVER, Kind.CLAIMER, Kind.ARCHIVER):
+    for pod in own_pods(context.observation, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER, Kind.ARCHIVER):
         report = final_report(pod)
         if report is None or report.ownership is None or (fenced is not None and report.ownership.epoch <= fenced):
             continue
@@ -194,7 +194,8 @@ def _prefers_successor(context: ReadOnlyContext, report: ArchiveReport) -> bool:
     attempt = context.status.attempt
     if attempt is None or attempt.winner or attempt.pinned or restored_backups(context.status):
         return False
-    return site_name(context) is not None and claim_obstacle(context) is None and claim_pod(context).final == report
+    may_write = site_name(context) is not None and archive_claim_obstacle(context) is None
+    return may_write and archive_claim_pod(context).final == report
 
 
 def describe_takeover(site: SiteStatus) -> str:

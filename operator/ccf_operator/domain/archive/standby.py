@@ -69,7 +69,7 @@ def _follower(context: ReadOnlyContext, volume: str) -> ArchivePod:
     return earlier if earlier.pod is not None else current
 
 
-def promotion_claim(context: ReadOnlyContext) -> ArchivePod | None:
+def promotion_pod(context: ReadOnlyContext) -> ArchivePod | None:
     """Return the pod that claims the archive for a standby, while a promotion waits for it."""
     promotion = context.status.promotion
     if promotion is None or promotion.claimed_at is not None or site_name(context) is None:

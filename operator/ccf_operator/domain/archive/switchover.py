@@ -14,7 +14,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.contract.archive import Result, Task
 from ccf_operator.domain.archive.acknowledgements import standby_obstacle
-from ccf_operator.domain.archive.claim import claim_hold
+from ccf_operator.domain.archive.claim import archive_claim_hold
 from ccf_operator.domain.archive.leaving import location_to_close
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, has_moved, site_name
 from ccf_operator.domain.context import ReadOnlyContext
@@ -58,7 +58,7 @@ def handover_hold(context: ReadOnlyContext) -> AttemptState | None:
     """Return what a switchover waits for once its candidates have results. No approval can replace the proof."""
     if site_name(context) is None:
         return switchover_blocked(NEEDS_SITE)
-    if (hold := claim_hold(context)) is not None:
+    if (hold := archive_claim_hold(context)) is not None:
         return hold if hold.reason is Reason.CLAIMING_ARCHIVE else switchover_blocked(hold.message)
     if loss := describe_assessment(assess_data_loss(context.status, context.attempt, context.spec.recovery)):
         return switchover_blocked(join_sentences("Committed transactions may be missing.", *loss))

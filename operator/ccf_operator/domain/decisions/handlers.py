@@ -34,7 +34,7 @@ from ccf_operator.domain.decisions.rulings import (
     Pin,
     Resume,
     Ruling,
-    WaiveClaim,
+    WaiveArchiveClaim,
 )
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.recovery.next_attempt import new_candidate
@@ -57,7 +57,7 @@ def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, s
     is_unclaimed = attempt.reason is Reason.ARCHIVE_UNREACHABLE
     if is_unclaimed and attempt.claim is not None and decision.spec.token == attempt.token:
         message = f"Attempt {attempt.number} continues without a claim. You confirmed that no other site was promoted."
-        return WaiveClaim(attempt.claim, decision.created_at), message
+        return WaiveArchiveClaim(attempt.claim, decision.created_at), message
     _require_no_winner(attempt)
     if attempt.phase is not AttemptPhase.AWAITING_APPROVAL:
         raise RefusedDecision(

@@ -80,7 +80,7 @@ class CancelStart:
 
 
 @dataclass(frozen=True)
-class WaiveClaim:
+class WaiveArchiveClaim:
     """Let the attempt continue although it cannot claim the archive."""
 
     claim: ArchiveClaim
@@ -120,7 +120,7 @@ Ruling = (
     | Resume
     | StartRecovery
     | CancelStart
-    | WaiveClaim
+    | WaiveArchiveClaim
     | CancelSwitchover
     | Promote
     | AbortPromotion

@@ -32,7 +32,7 @@ class Kind(StrEnum):
     VERIFIER = "verifier"
     ARCHIVER = "archiver"
     HANDOVER = "handover"
-    CLAIMER = "archive-claimer"
+    ARCHIVE_CLAIMER = "archive-claimer"
     FOLLOWER = "follower"
 
 
@@ -109,7 +109,7 @@ POLICIES: Mapping[Kind, Policy] = {
     # These three write no volume, and the archive rejects late writes, so nothing waits for them to terminate.
     Kind.ARCHIVER: Policy(retry_after=ARCHIVE_RETRY, holds_pvc=Hold.IF_SCHEDULED, grace_seconds=0),
     Kind.HANDOVER: Policy(retry_after=ARCHIVE_RETRY, holds_pvc=Hold.IF_SCHEDULED, grace_seconds=0),
-    Kind.CLAIMER: Policy(run_deadline=timedelta(minutes=5), retry_after=ARCHIVE_RETRY, grace_seconds=0),
+    Kind.ARCHIVE_CLAIMER: Policy(run_deadline=timedelta(minutes=5), retry_after=ARCHIVE_RETRY, grace_seconds=0),
     Kind.FOLLOWER: Policy(waits_for_scheduler=True, retry_after=timedelta(seconds=30)),
 }
 
@@ -128,7 +128,7 @@ MIN_BYTES_PER_HOUR = 10 << 30
 KIND_BY_TASK: Mapping[str, Kind] = {
     Task.ARCHIVE: Kind.ARCHIVER,
     Task.HANDOVER: Kind.HANDOVER,
-    Task.CLAIM: Kind.CLAIMER,
+    Task.CLAIM: Kind.ARCHIVE_CLAIMER,
     Task.FOLLOW: Kind.FOLLOWER,
 }
 
@@ -136,7 +136,7 @@ SHARED_ROLES: Mapping[str, Role] = {
     Kind.SEARCHER: Role.VERIFIER,
     Kind.SPARE_SCRUBBER: Role.SCRUBBER,
     Kind.WRITE_CHECKER: Role.SCRUBBER,
-    **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.CLAIMER), Role.COPIER),
+    **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER), Role.COPIER),
     Kind.FOLLOWER: Role.RESTORER,
 }
 """The kinds without a role of the same name. They use one that egress policies and released plugins know."""

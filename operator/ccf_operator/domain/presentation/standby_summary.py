@@ -14,7 +14,7 @@ from ccf_operator.domain.archive.standby import (
     followers,
     host_problem,
     is_archive_damaged,
-    promotion_claim,
+    promotion_pod,
     silent_since,
     standby_failure,
     working_reports,
@@ -122,7 +122,7 @@ def _ignored_settings(context: ReadOnlyContext) -> Iterator[str]:
 
 
 def _problems(context: ReadOnlyContext) -> Iterator[str]:
-    for one in filter(None, (promotion_claim(context), *followers(context).values())):
+    for one in filter(None, (promotion_pod(context), *followers(context).values())):
         if (why := standby_failure(context, one)) is not None:
             yield f"Pod {one.wanted.name}: {why}" if one.latest is not None else why
         elif (pod := one.pod) and (why := pod.unschedulable or pod.scanner.waiting_message):

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from math import ceil
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, ClaimState, StandingCase
+from ccf_operator.api.attempt_status import ArchiveClaimState, Attempt, Candidate, CandidateResult, StandingCase
 from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.spec import RecoveryMode, StandingApproval
 from ccf_operator.domain.context import ReadOnlyContext
@@ -72,14 +72,14 @@ def judge_standing_approval(
 
 def unread_archive(attempt: Attempt) -> str | None:
     """Return a warning if the attempt does not know where the network's archive ends."""
-    if attempt.claim is None or attempt.claim.state not in (ClaimState.FAILED, ClaimState.WAIVED):
+    if attempt.claim is None or attempt.claim.state not in (ArchiveClaimState.FAILED, ArchiveClaimState.WAIVED):
         return None
     return "The archive could not be read. This recovery discards any later transactions in it."
 
 
 def _awaited_archive(context: ReadOnlyContext) -> Iterator[str]:
     claim = context.attempt.claim
-    if claim is not None and claim.state is ClaimState.FAILED and context.now - claim.since < ARCHIVE_WAIT:
+    if claim is not None and claim.state is ArchiveClaimState.FAILED and context.now - claim.since < ARCHIVE_WAIT:
         yield f"It waits up to {ARCHIVE_WAIT.seconds // 60} minutes for the archive."
 
 

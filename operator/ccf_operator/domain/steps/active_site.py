@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from ccf_operator.api.attempt_status import AttemptPhase, Candidate, ClaimState, Opening
+from ccf_operator.api.attempt_status import ArchiveClaimState, AttemptPhase, Candidate, Opening
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.archive.claim import (
-    claim_hold,
-    claim_obstacle,
-    claim_pod,
+    archive_claim_hold,
+    archive_claim_obstacle,
+    archive_claim_pod,
     describe_takeover,
     is_just_promoted,
-    needs_claim,
+    needs_archive_claim,
     owner_check_pod,
-    updated_claim,
+    updated_archive_claim,
 )
 from ccf_operator.domain.archive.fetching import fetch_failure, fetch_hold, fetch_pod, is_archive_better
 from ccf_operator.domain.archive.leaving import closing_pod
@@ -48,12 +48,12 @@ def stop_superseded_site(draft: Draft) -> None:
         draft.stop_node(record, StopReason.FENCED, stop_serving=True)
 
 
-def update_claim(draft: Draft) -> None:
+def update_archive_claim(draft: Draft) -> None:
     """Record the results of the attempt's archive pods. A volume with the archive's ledger becomes a candidate."""
     attempt = draft.attempt
-    if not needs_claim(draft) or attempt.is_handing_over:
+    if not needs_archive_claim(draft) or attempt.is_handing_over:
         return
-    claim = attempt.claim = updated_claim(draft)
+    claim = attempt.claim = updated_archive_claim(draft)
     if (pod := fetch_pod(draft)) is None or (volume := draft.status.volume(claim.volume or "")) is None:
         return
     if volume.uid is None:
@@ -65,14 +65,14 @@ def update_claim(draft: Draft) -> None:
     claim.fetch_problem = fetch_failure(draft, pod) or claim.fetch_problem
 
 
-def repeat_claim(draft: Draft) -> None:
+def repeat_archive_claim(draft: Draft) -> None:
     """Require a new confirmation for the winner, because the site may have been fenced and restarted since the last."""
     claim = draft.attempt.claim
     if claim is None or (winner := draft.status.node(draft.winner.node)) is None:
         return
-    is_stale_waiver = claim.state is ClaimState.WAIVED and winner.planned_at > claim.since
-    if is_stale_waiver or (claim.state is ClaimState.CONFIRMED and site_name(draft)):
-        claim.state, claim.since, claim.problem = ClaimState.PENDING, draft.now, None
+    is_stale_waiver = claim.state is ArchiveClaimState.WAIVED and winner.planned_at > claim.since
+    if is_stale_waiver or (claim.state is ArchiveClaimState.CONFIRMED and site_name(draft)):
+        claim.state, claim.since, claim.problem = ArchiveClaimState.PENDING, draft.now, None
         claim.epoch = site.memory.epoch if (site := draft.status.archive) and site.memory else None
 
 
@@ -81,9 +81,9 @@ def hold_choice(draft: Draft) -> AttemptState | None:
     attempt, claim = draft.attempt, draft.attempt.claim
     if attempt.to_site is not None:
         return handover_hold(draft) or hand_over(draft)
-    if (hold := claim_hold(draft)) is not None:
+    if (hold := archive_claim_hold(draft)) is not None:
         return hold
-    if claim is not None and claim.state is ClaimState.CONFIRMED and claim.volume is None and is_archive_better(draft):
+    if claim and claim.state is ArchiveClaimState.CONFIRMED and claim.volume is None and is_archive_better(draft):
         volume = new_volume(draft)
         volume.next_generation, volume.set_aside = 1, "The volume holds an unfinished copy of the archive."
         draft.add_volume(volume)
@@ -97,10 +97,10 @@ def hand_over(draft: Draft) -> AttemptState:
     """Stop the candidates of a switchover, whose results are now final, and return the state of its handover."""
     claim = draft.attempt.claim
     assert claim is not None
-    claim.state = ClaimState.HANDING_OVER
+    claim.state = ArchiveClaimState.HANDING_OVER
     for record in draft.status.live_nodes():
         draft.stop_node(record, StopReason.LOSER)
-    obstacle = claim_obstacle(draft) if site_name(draft) else NEEDS_SITE
+    obstacle = archive_claim_obstacle(draft) if site_name(draft) else NEEDS_SITE
     claim.problem = obstacle or failure_of(draft, handover_pod(draft)) or claim.problem
     if claim.problem is not None:
         return switchover_blocked(claim.problem)
@@ -117,8 +117,8 @@ def ensure_attempt_pods(draft: Draft) -> None:
     elif status.attempt is None or draft.observation.archive is None:
         pods = [owner_check_pod(draft)]
     elif status.attempt.is_handing_over:
-        pods = [claim_pod(draft) if claim_obstacle(draft) else handover_pod(draft)]
+        pods = [archive_claim_pod(draft) if archive_claim_obstacle(draft) else handover_pod(draft)]
     else:
-        pods = [None if is_just_promoted(draft) else claim_pod(draft), fetch_pod(draft)]
+        pods = [None if is_just_promoted(draft) else archive_claim_pod(draft), fetch_pod(draft)]
     wanted = [pod.wanted for pod in pods if pod is not None]
-    draft.add(*helper_pod_changes(draft.observation, wanted, Kind.CLAIMER, Kind.HANDOVER, Kind.FOLLOWER))
+    draft.add(*helper_pod_changes(draft.observation, wanted, Kind.ARCHIVE_CLAIMER, Kind.HANDOVER, Kind.FOLLOWER))

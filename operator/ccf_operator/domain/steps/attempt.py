@@ -13,7 +13,7 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.domain.archive.claim import claim_hold
+from ccf_operator.domain.archive.claim import archive_claim_hold
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.pending_events import Event
@@ -57,7 +57,7 @@ from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.winner import ApprovedInAdvance, ForgetPriorNetwork, RecoverInstead, choose
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps import attempt_lifecycle
-from ccf_operator.domain.steps.active_site import hand_over, hold_choice, repeat_claim, update_claim
+from ccf_operator.domain.steps.active_site import hand_over, hold_choice, repeat_archive_claim, update_archive_claim
 from ccf_operator.domain.steps.attempt_lifecycle import enter, move
 from ccf_operator.domain.steps.candidate_list import add_named_candidates, add_older_candidates, drop_older_candidates
 from ccf_operator.domain.steps.candidates import (
@@ -77,7 +77,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
     """
     attempt = draft.attempt
     attempt.token = attempt_token(draft.uid, attempt)
-    update_claim(draft)
+    update_archive_claim(draft)
     if not loss.permits_fencing and not is_old_service_discarded(draft.attempt, draft.uid):
         for record in revocably_fenced(draft):
             record.stop = None
@@ -213,7 +213,7 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now
-    repeat_claim(draft)
+    repeat_archive_claim(draft)
     draft.add(
         Event(
             EventReason.WINNER_CHOSEN,
@@ -320,7 +320,7 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
     attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
     if opening_hold(draft) is not None:  # In this phase, no plugin release signs and the operator member withdraws.
         move(attempt, AttemptPhase.JOINING)
-    elif (hold := claim_hold(draft)) is not None:
+    elif (hold := archive_claim_hold(draft)) is not None:
         enter(attempt, hold)
     elif attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
         move(attempt, AttemptPhase.AWAITING_MEMBERS)

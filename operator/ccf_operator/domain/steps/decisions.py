@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import CandidateResult, CandidateStage, ClaimState, Opening
+from ccf_operator.api.attempt_status import ArchiveClaimState, CandidateResult, CandidateStage, Opening
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
@@ -99,9 +99,9 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             status.start, status.counters.next_attempt = start, start.attempt + 1
         case rulings.CancelStart(start, why):
             attempt_lifecycle.forget_start(draft, start, DecisionState.APPLIED, why)
-        case rulings.WaiveClaim(claim, decided_at):
+        case rulings.WaiveArchiveClaim(claim, decided_at):
             claim.since = decided_at
-            claim.state = ClaimState.WAIVED
+            claim.state = ArchiveClaimState.WAIVED
         case rulings.CancelSwitchover(start, why):
             start.to_site = None
             attempt_lifecycle.supersede_attempt(draft, why)

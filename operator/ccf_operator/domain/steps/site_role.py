@@ -7,7 +7,7 @@ from typing import Any
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.site_status import Absence, ArchiveMemory, OpenLocation, Promotion, SiteRole, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
-from ccf_operator.domain.archive.archiver import attempt_above_claims
+from ccf_operator.domain.archive.archiver import attempt_above_archive_claims
 from ccf_operator.domain.archive.claim import describe_takeover, find_takeover, proof_of_ownership
 from ccf_operator.domain.archive.leaving import CLOSING_DEADLINE, closing_pod, location_to_close
 from ccf_operator.domain.archive.memory import (
@@ -71,7 +71,7 @@ def update_role(draft: Draft, *, has_primary: bool) -> None:
         return
     is_serving = has_primary and status.attempt is None and status.start is None
     if is_serving:
-        status.counters.next_attempt = attempt_above_claims(draft)
+        status.counters.next_attempt = attempt_above_archive_claims(draft)
     takeover = find_takeover(draft)
     if status.archive is None and not (name or was_site(draft) or takeover):
         return

@@ -65,7 +65,7 @@ def reconcile_standby(draft: Draft) -> None:
         site = status.archive = SiteStatus(role=SiteRole.STANDBY, memory=site.memory)
     site.site, site.location = site_name(draft), location_digest(draft) or site.location
     _read_followers(draft, site)
-    _read_claim(draft, site)
+    _read_archive_claim(draft, site)
     if (promotion := site.promotion) is not None and (volumes := volumes_to_recover(draft, promotion)):
         _adopt(draft, site, promotion, volumes)
 
@@ -93,15 +93,15 @@ def promote(draft: Draft, promotion: Promotion) -> None:
 
 def ensure_standby_pods(draft: Draft) -> None:
     """Request the PVCs and the followers of a standby, and the claim of its promotion."""
-    promotion, claim = draft.status.promotion, standby.promotion_claim(draft)
+    promotion, pod = draft.status.promotion, standby.promotion_pod(draft)
     finished = standby.finished_volumes(draft, promotion) if promotion is not None else {}
     abort = draft.status.decision(promotion.aborted_by) if promotion is not None else None
-    wanted = [claim.wanted] if claim is not None and (abort is None or draft.now - abort.at > LAST_REQUEST) else []
+    wanted = [pod.wanted] if pod is not None and (abort is None or draft.now - abort.at > LAST_REQUEST) else []
     for volume, one in standby.followers(draft).items():  # A follower that stopped for another claim must continue.
-        wanted.append(one.wanted if claim is not None or volume in finished else replace(one.wanted, keep=False))
+        wanted.append(one.wanted if pod is not None or volume in finished else replace(one.wanted, keep=False))
     if promotion is None or (promotion.claimed_at is not None and not local_volumes(draft, promotion)):
         draft.add(*(CreateClaim(volume) for volume in standby.standby_volumes(draft) if draft.claim(volume) is None))
-    draft.add(*helper_pod_changes(draft.observation, wanted, Kind.FOLLOWER, Kind.CLAIMER, Kind.HANDOVER))
+    draft.add(*helper_pod_changes(draft.observation, wanted, Kind.FOLLOWER, Kind.ARCHIVE_CLAIMER, Kind.HANDOVER))
 
 
 def _may_stand_by(draft: Draft) -> bool:
@@ -158,12 +158,12 @@ def _read_followers(draft: Draft, site: SiteStatus) -> None:
         promote(draft, Promotion())
 
 
-def _read_claim(draft: Draft, site: SiteStatus) -> None:
-    promotion, claim = site.promotion, standby.promotion_claim(draft)
-    if promotion is None or claim is None:
+def _read_archive_claim(draft: Draft, site: SiteStatus) -> None:
+    promotion, pod = site.promotion, standby.promotion_pod(draft)
+    if promotion is None or pod is None:
         return
-    promotion.problem = failure_of(draft, claim) or promotion.problem
-    if (report := claim.final) is None:
+    promotion.problem = failure_of(draft, pod) or promotion.problem
+    if (report := pod.final) is None:
         return
     found = report.ownership
     if promotion.aborted_by is not None:

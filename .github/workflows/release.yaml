@@ -26,13 +26,15 @@ jobs:
           python-version: "3.11"
       - name: Build the release
         id: release
+        env:
+          REGISTRY: ${{ vars.REGISTRY }}
         run: |
           version=$(PYTHONPATH=operator python3 -B -c 'import ccf_operator; print(ccf_operator.__version__)')
           if [ "$GITHUB_REF_NAME" != "v$version" ]; then
             echo "::error::The tag is $GITHUB_REF_NAME, but the source has version $version."
             exit 1
           fi
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+          image="${REGISTRY:?Set the repository variable REGISTRY.}/${GITHUB_REPOSITORY,,}:$version"
           make release OPERATOR_IMAGE="$image" RELEASE_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download"
           echo "image=$image" >> "$GITHUB_OUTPUT"
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
@@ -61,7 +63,7 @@ jobs:
           REGISTRY_AUTH_FILE: ${{ runner.temp }}/registry.json
         run: |
           sha256sum --check SHA256SUMS
-          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<< "$GH_TOKEN"
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin "${IMAGE%%/*}" <<< "$GH_TOKEN"
           skopeo copy "docker-archive:ccf-operator-${GITHUB_REF_NAME#v}-image.tar" "docker://$IMAGE"
           changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md"
           gh release create "$GITHUB_REF_NAME" ./* --repo "$GITHUB_REPOSITORY" --draft --verify-tag \

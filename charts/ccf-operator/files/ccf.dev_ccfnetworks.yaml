@@ -205,7 +205,7 @@ spec:
                             fieldPath:
                               description: Path of the field.
                               type: string
-                              enum: &id003
+                              enum: &id007
                               - metadata.name
                               - metadata.namespace
                               - spec.nodeName
@@ -735,13 +735,13 @@ spec:
                             description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before
                               the endpoint''s host name, which some providers require. Defaults to Path.'
                             type: string
-                            enum:
+                            enum: &id001
                             - Path
                             - VirtualHosted
                           serverSideEncryption:
                             description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
                             type: string
-                            enum:
+                            enum: &id002
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
@@ -759,7 +759,7 @@ spec:
                                 description: 'Retention mode. GOVERNANCE: users with the necessary permission can remove the
                                   lock. COMPLIANCE: no user can remove it.'
                                 type: string
-                                enum:
+                                enum: &id003
                                 - GOVERNANCE
                                 - COMPLIANCE
                               days:
@@ -1107,7 +1107,7 @@ spec:
                       retries. Create starts a new service. A location that is unreachable or damaged never counts as empty.
                       Create cannot be used with backup, archive.txID or source.volumeSnapshot.
                     type: string
-                    enum:
+                    enum: &id004
                     - Fail
                     - Create
                 required:
@@ -1124,6 +1124,493 @@ spec:
                 - rule: '!has(self.ifEmpty) || self.ifEmpty != ''Create'' || !has(self.archive) || !has(self.archive.txID)'
                   message: 'ifEmpty: Create cannot be used with archive.txID, because that transaction must exist. Remove
                     ifEmpty.'
+              restoreDrill:
+                description: Makes this network a test of a backup, for `kubectl ccf drill --from-backup`. The operator restores
+                  the backup, runs CCF until it has recovered the public ledger, and then stops it. The service can never
+                  be opened. You cannot add, change or remove this field later, or use `ifEmpty` in it.
+                type: object
+                properties:
+                  source:
+                    description: Location of the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot.
+                    type: object
+                    properties:
+                      s3:
+                        description: S3-compatible bucket that stores the backups.
+                        type: object
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9][a-z0-9.-]*[a-z0-9]$')
+                              message: Use a bucket name of lower-case letters and digits, with '-' and '.' only inside.
+                          endpoint:
+                            description: URL of the object storage service. Defaults to AWS S3.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[^\s/@]+$')
+                              message: Use https://HOST[:PORT] or http://HOST[:PORT], without a login or a path.
+                          region:
+                            description: Region of the bucket. Defaults to us-east-1.
+                            type: string
+                            minLength: 1
+                            maxLength: 64
+                          credentialsSecretRef:
+                            description: Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN.
+                              It is mounted into the backup pod, and the operator never reads it. Set exactly one of credentialsSecretRef
+                              and serviceAccountName.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object in the same namespace.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          serviceAccountName:
+                            description: ServiceAccount of the backup pod, which receives bucket credentials through workload
+                              identity. Use it instead of credentialsSecretRef.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
+                          certificateAuthority:
+                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
+                              exactly one of configMapKeyRef and secretKeyRef.
+                            type: object
+                            properties:
+                              configMapKeyRef:
+                                description: ConfigMap key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                              secretKeyRef:
+                                description: Secret key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                          addressingStyle:
+                            description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before
+                              the endpoint''s host name, which some providers require. Defaults to Path.'
+                            type: string
+                            enum: *id001
+                          serverSideEncryption:
+                            description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
+                            type: string
+                            enum: *id002
+                          sseKMSKeyId:
+                            description: ID of the KMS key for aws:kms encryption. Defaults to the account's default key.
+                            type: string
+                            minLength: 1
+                            maxLength: 2048
+                          objectLockRetention:
+                            description: Protects uploaded files from deletion for a period. The bucket must have Object Lock
+                              enabled. A file that an earlier backup uploaded keeps its original retention date.
+                            type: object
+                            properties:
+                              mode:
+                                description: 'Retention mode. GOVERNANCE: users with the necessary permission can remove the
+                                  lock. COMPLIANCE: no user can remove it.'
+                                type: string
+                                enum: *id003
+                              days:
+                                description: Number of days after the upload during which a file cannot be deleted.
+                                type: integer
+                                minimum: 1
+                                maximum: 36500
+                                format: int32
+                            required:
+                            - days
+                            - mode
+                        required:
+                        - bucket
+                      azure:
+                        description: Azure Blob Storage container that stores the backups.
+                        type: object
+                        properties:
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9](-?[a-z0-9])+$')
+                              message: Use a container name of lower-case letters and digits, with single '-' characters only
+                                inside.
+                          storageAccount:
+                            description: Name of the storage account. Defaults to the account in the credentials Secret. Required
+                              with serviceAccountName.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]+$')
+                              message: Use only the account's name, which consists of lower-case letters and digits.
+                          endpoint:
+                            description: URL of the account's Blob service, without the container. Defaults to the endpoint
+                              in the connection string, or else to https://<storageAccount>.blob.core.windows.net.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[^\s/@?#]+(/[a-z0-9]+)?/?$')
+                              message: Use a URL with https:// or http:// and without a container or a SAS token, such as
+                                https://myaccount.blob.core.windows.net.
+                          credentialsSecretRef:
+                            description: Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and AZURE_STORAGE_CONNECTION_STRING
+                              and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, and the operator
+                              never reads it. Set exactly one of credentialsSecretRef and serviceAccountName.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object in the same namespace.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          serviceAccountName:
+                            description: ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload
+                              ID. The operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
+                          certificateAuthority:
+                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
+                              exactly one of configMapKeyRef and secretKeyRef.
+                            type: object
+                            properties:
+                              configMapKeyRef:
+                                description: ConfigMap key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                              secretKeyRef:
+                                description: Secret key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                        required:
+                        - container
+                      gcs:
+                        description: Google Cloud Storage bucket that stores the backups.
+                        type: object
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9][a-z0-9._-]*[a-z0-9]$')
+                              message: Use a bucket name of lower-case letters and digits, with '-', '_' and '.' only inside,
+                                and without gs://.
+                          endpoint:
+                            description: URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[^\s/@?#]+/?$')
+                              message: Use https://HOST[:PORT] or http://HOST[:PORT], without a login or a path.
+                          credentialsSecretRef:
+                            description: Secret with the JSON key file of a Google service account, as its only key or as
+                              credentials.json. It is mounted into the backup pod, and the operator never reads it. Set exactly
+                              one of credentialsSecretRef and serviceAccountName.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object in the same namespace.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          serviceAccountName:
+                            description: ServiceAccount of the backup pod, which signs in through Workload Identity Federation
+                              for GKE. Use it instead of credentialsSecretRef.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
+                          certificateAuthority:
+                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
+                              exactly one of configMapKeyRef and secretKeyRef.
+                            type: object
+                            properties:
+                              configMapKeyRef:
+                                description: ConfigMap key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                              secretKeyRef:
+                                description: Secret key that holds the CA certificates.
+                                type: object
+                                properties:
+                                  name:
+                                    description: Name of the object in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                                  key:
+                                    description: Key in the ConfigMap or Secret.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    x-kubernetes-validations:
+                                    - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
+                                      message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
+                                required:
+                                - key
+                                - name
+                        required:
+                        - bucket
+                      persistentVolumeClaim:
+                        description: PVC that stores the backups.
+                        type: object
+                        properties:
+                          claimName:
+                            description: Name of the PVC, in the namespace of the network.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
+                        required:
+                        - claimName
+                      prefix:
+                        description: Path in the bucket, container or PVC under which the backups are stored. Defaults to
+                          <namespace>/<network>. Two networks must not share a prefix.
+                        type: string
+                        maxLength: 200
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[a-zA-Z0-9_-][a-zA-Z0-9._-]*(/[a-zA-Z0-9_-][a-zA-Z0-9._-]*)*$')
+                          message: Use names of letters, digits, '-', '_' and '.' with one '/' between them, such as prod/bank.
+                            A name cannot begin with '.'.
+                      proxy:
+                        description: HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and
+                          NO_PROXY, if your cluster injects them into pods.
+                        type: object
+                        properties:
+                          url:
+                            description: URL of the proxy, without a user name or password.
+                            type: string
+                            maxLength: 300
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^https?://[A-Za-z0-9._:\[\]-]+/?$')
+                              message: Use a URL such as http://proxy.example:3128. Put a user name and password in proxy.credentialsSecretRef.
+                          credentialsSecretRef:
+                            description: Secret with the keys username and password, if the proxy requires them.
+                            type: object
+                            properties:
+                              name:
+                                description: Name of the object in the same namespace.
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                x-kubernetes-validations:
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: Use a name with only lower-case letters, digits, '-' and '.'.
+                            required:
+                            - name
+                          noProxy:
+                            description: Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly,
+                              as in NO_PROXY. Cloud metadata services are always reached directly.
+                            type: string
+                            maxLength: 2048
+                        required:
+                        - url
+                      volumeSnapshot:
+                        description: VolumeSnapshot of a node's volume to restore from.
+                        type: object
+                        properties:
+                          name:
+                            description: Name of the object in the same namespace.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: Use a name with only lower-case letters, digits, '-' and '.'.
+                        required:
+                        - name
+                    x-kubernetes-validations:
+                    - rule: '[has(self.s3), has(self.azure), has(self.gcs), has(self.persistentVolumeClaim), has(self.volumeSnapshot)].exists_one(given,
+                        given)'
+                      message: 'Set exactly one of s3: {bucket: <bucket>, ...}, azure: {container: <container>, ...}, gcs:
+                        {bucket: <bucket>, ...}, persistentVolumeClaim: {claimName: <PVC>} and volumeSnapshot: {...}.'
+                    - rule: '!has(self.volumeSnapshot) || !has(self.prefix)'
+                      message: prefix cannot be used with volumeSnapshot. Remove prefix.
+                    - rule: '!has(self.s3) || has(self.s3.credentialsSecretRef) != has(self.s3.serviceAccountName)'
+                      message: 'Set exactly one of s3.credentialsSecretRef: {name: <Secret>} and, for workload identity, s3.serviceAccountName:
+                        <ServiceAccount>.'
+                    - rule: '!has(self.s3) || !has(self.s3.certificateAuthority) || has(self.s3.certificateAuthority.configMapKeyRef)
+                        != has(self.s3.certificateAuthority.secretKeyRef)'
+                      message: 'In s3.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key: <key>}
+                        and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.azure) || has(self.azure.credentialsSecretRef) != has(self.azure.serviceAccountName)'
+                      message: 'Set exactly one of azure.credentialsSecretRef: {name: <Secret>} and, for workload identity,
+                        azure.serviceAccountName: <ServiceAccount>.'
+                    - rule: '!has(self.azure) || !has(self.azure.certificateAuthority) || has(self.azure.certificateAuthority.configMapKeyRef)
+                        != has(self.azure.certificateAuthority.secretKeyRef)'
+                      message: 'In azure.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key:
+                        <key>} and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.gcs) || has(self.gcs.credentialsSecretRef) != has(self.gcs.serviceAccountName)'
+                      message: 'Set exactly one of gcs.credentialsSecretRef: {name: <Secret>} and, for workload identity,
+                        gcs.serviceAccountName: <ServiceAccount>.'
+                    - rule: '!has(self.gcs) || !has(self.gcs.certificateAuthority) || has(self.gcs.certificateAuthority.configMapKeyRef)
+                        != has(self.gcs.certificateAuthority.secretKeyRef)'
+                      message: 'In gcs.certificateAuthority, set exactly one of configMapKeyRef: {name: <ConfigMap>, key:
+                        <key>} and secretKeyRef: {name: <Secret>, key: <key>}.'
+                    - rule: '!has(self.azure) || !has(self.azure.serviceAccountName) || has(self.azure.storageAccount)'
+                      message: Workload identity requires the name of the storage account. Set azure.storageAccount.
+                    - rule: '!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)'
+                      message: proxy can be used only with s3, azure or gcs. Remove proxy.
+                  backup:
+                    description: Name of the backup to restore. Defaults to the backup that reaches furthest in the ledger.
+                      Required if the location has several branches or an unreadable manifest.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                      message: Use a name with only lower-case letters, digits, '-' and '.'.
+                  archive:
+                    description: Restores the archive that a CCFArchive wrote to the location, instead of a backup.
+                    type: object
+                    properties:
+                      txID:
+                        description: TxID of the last signature to restore. Defaults to the archive's end.
+                        type: string
+                        maxLength: 41
+                        x-kubernetes-validations:
+                        - rule: self.matches(r'^[0-9]+\.[0-9]+$')
+                          message: Use a TxID in the form view.seqno, such as 2.345.
+                  ifEmpty:
+                    description: What the operator does if the location is empty. Fail, the default, reports an error and
+                      retries. Create starts a new service. A location that is unreachable or damaged never counts as empty.
+                      Create cannot be used with backup, archive.txID or source.volumeSnapshot.
+                    type: string
+                    enum: *id004
+                required:
+                - source
+                x-kubernetes-validations:
+                - rule: '!has(self.ifEmpty)'
+                  message: ifEmpty cannot be used in a drill, which never creates a service. Remove it.
+                - rule: '[has(self.backup), has(self.archive), has(self.source.volumeSnapshot)].filter(it, it).size() <= 1'
+                  message: Set at most one of backup, archive and source.volumeSnapshot.
               standby:
                 description: If true, the network never creates a service, and follows its CCFArchive while another site owns
                   it. An active site stays active, and reports a missing CCFArchive. Removing the field does not promote a
@@ -1763,7 +2250,7 @@ spec:
                       type:
                         description: Type of the Service. If absent, it is ClusterIP.
                         type: string
-                        enum: &id001
+                        enum: &id005
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
@@ -1778,7 +2265,7 @@ spec:
                         description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
                           match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
                         type: string
-                        enum: &id002
+                        enum: &id006
                         - Cluster
                         - Local
                       loadBalancerSourceRanges:
@@ -1824,7 +2311,7 @@ spec:
                       type:
                         description: Type of the Service. If absent, it is ClusterIP.
                         type: string
-                        enum: *id001
+                        enum: *id005
                       annotations:
                         description: Annotations of the Service, for example for a cloud load balancer or for external-dns.
                         type: object
@@ -1836,7 +2323,7 @@ spec:
                         description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
                           match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
                         type: string
-                        enum: *id002
+                        enum: *id006
                       loadBalancerSourceRanges:
                         description: IPv4 ranges that the load balancer admits. If absent or empty, it admits all sources.
                         type: array
@@ -1879,7 +2366,7 @@ spec:
                       type:
                         description: Type of the Service. If absent, it is ClusterIP.
                         type: string
-                        enum: *id001
+                        enum: *id005
                       annotations:
                         description: Annotations of the Service, for example for a cloud load balancer or for external-dns.
                         type: object
@@ -1891,7 +2378,7 @@ spec:
                         description: Set Local to preserve the source addresses of connections, so that a NetworkPolicy can
                           match them. It requires the type NodePort or LoadBalancer. If absent, it is Cluster.
                         type: string
-                        enum: *id002
+                        enum: *id006
                       loadBalancerSourceRanges:
                         description: IPv4 ranges that the load balancer admits. If absent or empty, it admits all sources.
                         type: array
@@ -2494,7 +2981,7 @@ spec:
                                       fieldPath:
                                         description: Path of the field.
                                         type: string
-                                        enum: *id003
+                                        enum: *id007
                                     required:
                                     - fieldPath
                                 x-kubernetes-validations:
@@ -2892,7 +3379,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: &id004
+                            enum: &id008
                             - RuntimeDefault
                             - Localhost
                           localhostProfile:
@@ -2915,7 +3402,7 @@ spec:
                             description: 'Kind of profile. RuntimeDefault: the container runtime''s default profile. Localhost:
                               a profile that is installed on every Kubernetes node.'
                             type: string
-                            enum: *id004
+                            enum: *id008
                           localhostProfile:
                             description: Name of the profile. Required if type is Localhost, and not allowed otherwise.
                             type: string
@@ -3000,14 +3487,14 @@ spec:
                     description: Whether running each CCF node on a different Kubernetes node is required or only preferred.
                       With `confidential`, it is always only preferred.
                     type: string
-                    enum: &id005
+                    enum: &id009
                     - Required
                     - Preferred
                     default: Required
                   zoneSpread:
                     description: Whether spreading the CCF nodes across zones is required or only preferred.
                     type: string
-                    enum: *id005
+                    enum: *id009
                     default: Preferred
                 x-kubernetes-validations:
                 - rule: (!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name
@@ -3085,6 +3572,13 @@ spec:
             - image
             - members
             x-kubernetes-validations:
+            - rule: 'has(self.restoreDrill) ? has(oldSelf.restoreDrill) && self.restoreDrill == oldSelf.restoreDrill : !has(oldSelf.restoreDrill)'
+              message: restoreDrill cannot be added, changed or removed. Create a new network.
+            - rule: '!has(self.restoreDrill) || !(has(self.restore) || (has(self.standby) && self.standby) || has(self.governance.operatorMember)
+                || has(self.services) || has(self.dnsSuffix) || (has(self.certificates.subjectAltNames) && size(self.certificates.subjectAltNames)
+                > 0) || (has(self.pods.sidecars) && size(self.pods.sidecars) > 0))'
+              message: restoreDrill cannot be used with restore, standby, governance.operatorMember, services, dnsSuffix,
+                certificates.subjectAltNames or pods.sidecars. Remove them.
             - rule: (!has(self.pods.sidecars) || self.pods.sidecars.all(s, (!has(s.ports) || s.ports.all(p, (!has(self.extraInterfaces)
                 || self.extraInterfaces.all(i, i.name != p.name && i.port != p.containerPort))))))
               message: Give each port of the sidecars and of extraInterfaces its own name and number.
@@ -3538,7 +4032,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: &id006
+                          enum: &id010
                           - Primary
                           - Backup
                           - NoPrimary
@@ -5018,7 +5512,7 @@ spec:
                             it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
                             the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
-                          enum: *id006
+                          enum: *id010
                         primary:
                           description: CCF node ID of the primary, according to this node.
                           type: string
@@ -5090,7 +5584,7 @@ spec:
                         description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
                           gave the approval.
                         type: string
-                        enum: &id007
+                        enum: &id011
                         - AllVolumesVerified
                         - OutOfService
                         - Other
@@ -6199,6 +6693,41 @@ spec:
                   required:
                   - pod
                   - since
+              restoreDrill:
+                description: Result of `spec.restoreDrill`.
+                type: object
+                properties:
+                  result:
+                    description: Running, Recovered or Failed. Recovered and Failed are final.
+                    type: string
+                    enum:
+                    - Running
+                    - Recovered
+                    - Failed
+                    - Other
+                  txID:
+                    description: TxID up to which CCF recovered the public ledger.
+                    type: string
+                  backup:
+                    description: The backup that was restored.
+                    type: object
+                    properties:
+                      name:
+                        description: Name of the backup or the VolumeSnapshot, or `archive/`.
+                        type: string
+                      createdAt:
+                        description: Time when the backup was created.
+                        type: string
+                        format: date-time
+                      txID:
+                        description: TxID of the last transaction in the backup.
+                        type: string
+                      warning:
+                        description: Why this may be the wrong backup.
+                        type: string
+                  message:
+                    description: Human-readable cause of a failure.
+                    type: string
               initialRestore:
                 description: Internal.
                 type: string
@@ -6377,7 +6906,7 @@ spec:
                           description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
                             gave the approval.
                           type: string
-                          enum: *id007
+                          enum: *id011
                         token:
                           description: Token that the approval was given for.
                           type: string

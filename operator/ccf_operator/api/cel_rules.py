@@ -418,6 +418,19 @@ RULES: dict[str, tuple[Rule, ...]] = {
         ),
     ),
     ".spec": (
+        Rule(
+            "has(self.restoreDrill) ? has(oldSelf.restoreDrill) && self.restoreDrill == oldSelf.restoreDrill "
+            ": !has(oldSelf.restoreDrill)",
+            "restoreDrill cannot be added, changed or removed. Create a new network.",
+        ),
+        Rule(
+            "!has(self.restoreDrill) || !(has(self.restore) || (has(self.standby) && self.standby) || "
+            "has(self.governance.operatorMember) || has(self.services) || has(self.dnsSuffix) || "
+            "(has(self.certificates.subjectAltNames) && size(self.certificates.subjectAltNames) > 0) || "
+            "(has(self.pods.sidecars) && size(self.pods.sidecars) > 0))",
+            "restoreDrill cannot be used with restore, standby, governance.operatorMember, services, dnsSuffix, "
+            "certificates.subjectAltNames or pods.sidecars. Remove them.",
+        ),
         Rule(_all("self.pods.sidecars", "s", _all("s.ports", "p", _NOT_OF_AN_INTERFACE)), _UNIQUE_PORTS),
         *(
             Rule(
@@ -477,6 +490,14 @@ RULES: dict[str, tuple[Rule, ...]] = {
         ),
     ),
     ".spec.restore.source": LOCATION_RULES,
+    ".spec.restoreDrill": (
+        Rule("!has(self.ifEmpty)", "ifEmpty cannot be used in a drill, which never creates a service. Remove it."),
+        Rule(
+            "[has(self.backup), has(self.archive), has(self.source.volumeSnapshot)].filter(it, it).size() <= 1",
+            "Set at most one of backup, archive and source.volumeSnapshot.",
+        ),
+    ),
+    ".spec.restoreDrill.source": LOCATION_RULES,
     ".spec.members[].certificate": _pem_source("CERTIFICATE"),
     ".spec.members[].encryptionPublicKey": _pem_source("PUBLIC KEY"),
     ".spec.clientInterface": (_SESSION_LIMITS,),

@@ -22,6 +22,28 @@ class RestoredBackup(StatusModel):
     warning: str | None = Field(default=None, description="Why this may be the wrong backup.")
 
 
+class DrillResult(OpenEnum):
+    """Whether CCF recovered the backup of a restore drill."""
+
+    RUNNING = "Running"
+    RECOVERED = "Recovered"
+    FAILED = "Failed"
+    OTHER = "Other"
+
+
+class RestoreDrillStatus(StatusModel):
+    """The result of a restore drill."""
+
+    result: DrillResult = Field(
+        default=DrillResult.RUNNING, description="Running, Recovered or Failed. Recovered and Failed are final."
+    )
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="TxID up to which CCF recovered the public ledger."
+    )
+    backup: RestoredBackup | None = Field(default=None, description="The backup that was restored.")
+    message: str = Field(default="", description="Human-readable cause of a failure.")
+
+
 class SearchResult(OpenEnum):
     """What a backup location holds."""
 

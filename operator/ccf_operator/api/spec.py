@@ -561,6 +561,12 @@ class CCFNetworkSpec(ApiModel):
         "the backup. If you change this field before you adopt the restored volume, the operator restores again. It "
         "has no effect on a network that has already started.",
     )
+    restore_drill: Restore | None = Field(
+        default=None,
+        description="Makes this network a test of a backup, for `kubectl ccf drill --from-backup`. The operator "
+        "restores the backup, runs CCF until it has recovered the public ledger, and then stops it. The service can "
+        "never be opened. You cannot add, change or remove this field later, or use `ifEmpty` in it.",
+    )
     standby: bool | None = Field(
         default=None,
         description="If true, the network never creates a service, and follows its CCFArchive while another site owns "

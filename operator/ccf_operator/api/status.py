@@ -30,7 +30,7 @@ from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.placement_status import PlacementStatus
 from ccf_operator.api.required_action import RequiredAction
-from ccf_operator.api.restore_status import Adopted, BackupSearch, OrphanedVolumes, Outdated
+from ccf_operator.api.restore_status import Adopted, BackupSearch, OrphanedVolumes, Outdated, RestoreDrillStatus
 from ccf_operator.api.rollout_status import CurrentRevision, Fallback, RolloutStatus
 from ccf_operator.api.service_status import (
     Configuration,
@@ -368,6 +368,7 @@ class NetworkStatus(StatusModel):
         description="Searches for the backups of an earlier network, in the source of `spec.restore.ifEmpty: Create` "
         "and, until a new service is open, in the destinations of its schedules and its archive.",
     )
+    restore_drill: RestoreDrillStatus | None = Field(default=None, description="Result of `spec.restoreDrill`.")
     initial_restore: Internal[str | None] = Field(
         default=None, description="Digest of `spec.restore` when the network started. Empty or absent if it had none."
     )

@@ -99,6 +99,9 @@ async def test_documented_commands_open_and_recover_a_network_with_hsm_keys(
         await workstation.bob("kubectl ccf open bank")
         await world.running(1)
 
+        [key_test] = page.section("Test the keys")
+        assert "share: passed" in await workstation.alice(key_test.text)
+
         (workstation.directory / "service_cert.pem").write_text(world.certificate())
         world.kubelet.kill(*(one["name"] for one in world.watch.nodes(serving=True)))
         await world.until_awaiting_members()

@@ -102,6 +102,9 @@ async def test_documented_member_commands_open_recover_and_govern_a_network(worl
     await members.both(opening)
     await world.running()
 
+    [key_test] = page.section("Test your keys")
+    assert "share: passed" in await members.alice(key_test.text)
+
     world.kubelet.kill(*world.majority())
     await world.until_awaiting_members()
     accept, share, check = page.section("Accept a recovered service")

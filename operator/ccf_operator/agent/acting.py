@@ -8,11 +8,11 @@ from contextlib import asynccontextmanager, suppress
 
 from ccf_operator.agent import signing
 from ccf_operator.agent.decide import ActionKind, Decision
-from ccf_operator.agent.keys import Keys
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Refusal
 from ccf_operator.ccf.governance.messages import Message, MessageType
 from ccf_operator.ccf.governance.parsing import parse_proposal_reply
 from ccf_operator.ccf.response_parsing import Unreadable
+from ccf_operator.member.keys import Keys
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID

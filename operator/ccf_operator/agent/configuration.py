@@ -7,12 +7,9 @@ import hashlib
 import os
 import sys
 from argparse import Namespace
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from ccf_operator.agent.external_command import KeyFailure, Unavailable, parse_command
-from ccf_operator.agent.keys import Keys, Operation, file_decrypter, file_signer
 from ccf_operator.agent.policy_file import parse_agent_policy
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.agent.state_directory import StateDirectory
@@ -20,6 +17,8 @@ from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_text import BadInput, too_large
 from ccf_operator.member.connection import parse_url
 from ccf_operator.member.credentials import Certificate, read_certificate
+from ccf_operator.member.external_command import Unavailable, parse_command
+from ccf_operator.member.keys import KeyFailure, Keys, Operation, file_decrypter, file_signer, on_use
 
 
 @dataclass(frozen=True)
@@ -74,13 +73,13 @@ def _keys(options: Namespace) -> Keys:
     except Unavailable:
         if not is_restart:
             raise
-        certificate, signer = read_certificate(public, str(options.cert)), _on_use(lambda: _signer(options, public)[1])
+        certificate, signer = read_certificate(public, str(options.cert)), on_use(lambda: _signer(options, public)[1])
     try:
         decrypter = None if options.no_share else _decrypter(options)
     except Unavailable:
         if not is_restart:
             raise
-        decrypter = _on_use(lambda: _decrypter(options))
+        decrypter = on_use(lambda: _decrypter(options))
     keys = Keys(certificate, signer, decrypter)
     if is_restart:
         return keys
@@ -104,19 +103,6 @@ def _decrypter(options: Namespace) -> Operation:
     if options.enc_key is not None:
         return file_decrypter(read(options.enc_key, "--enc-key"), str(options.enc_key))
     return parse_command(options.decrypt_command, "--decrypt-command", options.command_timeout).run
-
-
-def _on_use(load_operation: Callable[[], Operation]) -> Operation:
-    """Return an operation that looks for its key file or its program each time it is used."""
-
-    async def run(data: bytes) -> bytes:
-        try:
-            operation = await asyncio.to_thread(load_operation)
-        except BadInput as error:
-            raise KeyFailure(str(error)) from None
-        return await operation(data)
-
-    return run
 
 
 def read(file: Path, option: str, limit: limits.Limit = limits.KEY_FILE) -> bytes:

@@ -6,10 +6,8 @@ import asyncio
 import time
 from collections.abc import Callable
 
-from ccf_operator.agent.external_command import KeyFailure
-from ccf_operator.agent.keys import Keys
-from ccf_operator.inputs import user_keys
 from ccf_operator.inputs.user_text import BadInput
+from ccf_operator.member.keys import KeyFailure, Keys
 from ccf_operator.member.records import Governance
 from ccf_operator.runtime.cancellation import cancel_and_wait
 
@@ -57,8 +55,7 @@ async def _find_fault(keys: Keys, governance: Governance | None) -> str | None:
     try:
         await keys.test_signer()
         if governance is not None and member_id in governance.share_holders:
-            registered = next(one.encryption_key or "" for one in governance.members if one.member_id == member_id)
-            await keys.test_decrypter(user_keys.read_encryption_public_key(registered, "The registered encryption key"))
+            await keys.test_decrypter(next(member for member in governance.members if member.member_id == member_id))
     except KeyFailure as error:
         return f"{error}."
     except BadInput as error:

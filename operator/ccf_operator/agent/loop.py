@@ -14,9 +14,7 @@ from typing import Any
 from ccf_operator.agent import acting, audit_entries, audit_log, member_requests
 from ccf_operator.agent.audit_log import Event
 from ccf_operator.agent.decide import ActionKind, Decision, Verdict, decide
-from ccf_operator.agent.external_command import KeyFailure
 from ccf_operator.agent.key_monitor import KeyMonitor
-from ccf_operator.agent.keys import Keys
 from ccf_operator.agent.memory import Memory
 from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import observe
@@ -31,6 +29,7 @@ from ccf_operator.ccf.governance.messages import MessageType
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored
 from ccf_operator.member.connection import Connection
+from ccf_operator.member.keys import KeyFailure, Keys
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.text import printable_line
 from ccf_operator.runtime import json_log as log

@@ -6,14 +6,14 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 
-from ccf_operator.agent.keys import Keys
 from ccf_operator.agent.report import Problem
 from ccf_operator.agent.settings import Settings
-from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.member import checks, reading
 from ccf_operator.member.connection import Connection
 from ccf_operator.member.errors import AccessError
 from ccf_operator.member.findings import Finding, Result
+from ccf_operator.member.governance_checks import why_not_active
+from ccf_operator.member.keys import Keys
 from ccf_operator.member.records import Governance, Identity
 
 
@@ -50,10 +50,8 @@ def _refusal(findings: Iterable[Finding], fix: str) -> str | None:
 
 def _membership_problem(governance: Governance, member_id: str, keys: Keys | None) -> str | None:
     member = next((one for one in governance.members if one.member_id == member_id), None)
-    if member is None:
-        return f"{member_id} is not a member of the service. Check --cert."
-    if member.status != MemberStatus.ACTIVE:
-        return f"Member {member_id} is not active. To activate it, run: kubectl ccf ack"
+    if problem := why_not_active(member, member_id):
+        return problem
     if keys is not None and keys.decrypter is not None and member_id not in governance.share_holders:
         return "The member has no recovery share. If you intend that, use --no-share."
     return None

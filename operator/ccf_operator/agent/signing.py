@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import time
 
-from ccf_operator.agent.keys import Keys
 from ccf_operator.ccf.governance import cose, messages
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.ccf.states import ServiceState
+from ccf_operator.member.keys import Keys
 from ccf_operator.member.opening import opening_actions, opening_proposals
 from ccf_operator.member.records import ServiceView
 

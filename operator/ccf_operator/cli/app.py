@@ -44,7 +44,7 @@ GROUPS = {
         "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
     },
     "Govern": {
-        "keys": LazyCommand("keys:keys", "Save the paths of your key files for later commands."),
+        "keys": LazyCommand("keys:keys", "Save the paths of your key files, and test your keys."),
         "members": LazyCommand("members:members", "List the members and check that they can recover."),
         "attestation": LazyCommand("attestation:attestation", "Verify the attestation reports of the nodes."),
         "ack": LazyCommand("members:ack", "Acknowledge the service state to become an active member."),

@@ -59,6 +59,7 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Save a member's files": f"keys save bank {_KEYS} --enc-key alice_enc_privk.pem",
         "Save the default user of 'call'": "keys save bank --user-cert carol_cert.pem --user-key carol_privk.pem",
     },
+    "keys check": {"Test your saved keys": "keys check bank"},
     "keys show": {"Show the files that commands use": "keys show bank"},
     "keys forget": {"Stop using the saved files": "keys forget bank"},
     "certificates": {"Check when the certificates expire": "certificates bank"},

@@ -60,6 +60,15 @@ def _edits(now: MemberState, before: MemberState) -> Iterator[str]:
         yield "data"
 
 
+def why_not_active(member: MemberState | None, member_id: str) -> str | None:
+    """Return why a member cannot vote, or None if it can. `member` is the service's record for that ID."""
+    if member is None:
+        return f"{member_id} is not a member of the service. Check --cert."
+    if member.status != MemberStatus.ACTIVE:
+        return f"Member {member_id} is not active. To activate it, run: kubectl ccf ack"
+    return None
+
+
 def share_digest(encrypted: bytes) -> str:
     """Return the value by which a member recognizes an encrypted share."""
     return hashlib.sha256(encrypted).hexdigest()

@@ -15,8 +15,9 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.agent.external_command import KeyFailure, parse_command
 from ccf_operator.member.credentials import decode_binary, is_share
+from ccf_operator.member.external_command import parse_command
+from ccf_operator.member.keys import KeyFailure
 from e2e.harness.agents import COMMAND, SOURCE, Agent, virtual_policy
 from e2e.harness.waiting import eventually
 from members import generate_operator_member

@@ -13,11 +13,11 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from ccf_operator.agent import signing
-from ccf_operator.agent.external_command import KeyFailure, parse_command
-from ccf_operator.agent.keys import TEST_MESSAGE, Keys, file_signer
 from ccf_operator.ccf.governance import cose, messages
 from ccf_operator.ccf.governance.state import ProposalState
 from ccf_operator.inputs.user_text import BadInput
+from ccf_operator.member.external_command import parse_command
+from ccf_operator.member.keys import TEST_MESSAGE, KeyFailure, Keys, file_signer
 from ccf_operator.member.opening import opening_actions
 from ccf_operator.member.records import Governance, Identity, ServiceView, Summary
 from members import generate_operator_member

@@ -25,6 +25,7 @@ from ccf_operator.member.connection import parse_url
 _CLUSTER = "Cluster options"
 _MEMBER = "Member options"
 _SERVICE = "Node options"
+_REPLACED_BY = {"key": ("sign_command",), "enc_key": ("share", "decrypt_command")}
 
 
 NetworkName = Annotated[
@@ -355,7 +356,7 @@ def _command(
     async def execute(where: object, arguments: dict[str, Any]) -> None:
         PIPED.set({})
         if isinstance(where, Target) and not arguments.get("dry_run"):  # A dry run reads no keys.
-            needed = (name for name in member_files if name != "enc_key" or arguments.get("share") is None)
+            needed = (name for name in member_files if not any(map(arguments.get, _REPLACED_BY.get(name, ()))))
             arguments |= await saved_keys.complete_member(where, {name: arguments[name] for name in needed})
         for name, group in groups.items():
             arguments[name] = group(**{field.name: arguments.pop(field.name) for field in fields(group)})

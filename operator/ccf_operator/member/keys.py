@@ -1,10 +1,11 @@
 """Uses a member's private keys, which are in files or behind external commands.
 
-Only `signing` and the tests in this module use the keys. Every result is validated, whatever produced it.
+Only `agent.signing` and the tests of the keys use them. Every result is validated, whatever produced it.
 """
 
 from __future__ import annotations
 
+import asyncio
 import os
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -15,8 +16,8 @@ from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import encode_dss_signature
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from ccf_operator.agent.external_command import KeyFailure
 from ccf_operator.ccf.governance import cose, messages
+from ccf_operator.ccf.governance.state import MemberState
 from ccf_operator.inputs import user_keys
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member import credentials
@@ -27,6 +28,10 @@ Operation = Callable[[bytes], Awaitable[bytes]]
 
 TEST_MESSAGE = b"ccf-member-agent key test"
 """CCF accepts only signatures of a CBOR array, so a signature of this text authorizes nothing."""
+
+
+class KeyFailure(Exception):
+    """A key or its command did not produce a usable result. The message contains no secret."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -70,11 +75,12 @@ class Keys:
         """Raise KeyFailure unless the signer works and has the certificate's key."""
         await self.sign(TEST_MESSAGE)
 
-    async def test_decrypter(self, public_key: rsa.RSAPublicKey) -> None:
-        """Raise KeyFailure unless the decrypter works and has the private part of `public_key`.
+    async def test_decrypter(self, member: MemberState) -> None:
+        """Raise KeyFailure or BadInput unless the decrypter works and has the member's registered key.
 
         The test uses random bytes, so the real share is not decrypted.
         """
+        public_key = user_keys.read_encryption_public_key(member.encryption_key or "", "The registered encryption key")
         sample = b"\x01\0\0\0" + os.urandom(SHARE_SIZE - 4)
         sha256 = hashes.SHA256()
         if await self.decrypt(public_key.encrypt(sample, padding.OAEP(padding.MGF1(sha256), sha256, None))) != sample:
@@ -88,16 +94,34 @@ def _decode(output: bytes, fits: Callable[[bytes], bool]) -> bytes | None:
         return None
 
 
+def on_use(load_operation: Callable[[], Operation]) -> Operation:
+    """Return an operation that looks for its key file or its program each time it is used."""
+
+    async def run(data: bytes) -> bytes:
+        try:
+            operation = await asyncio.to_thread(load_operation)
+        except BadInput as error:
+            raise KeyFailure(str(error)) from None
+        return await operation(data)
+
+    return run
+
+
 def file_signer(certificate: bytes, certificate_name: str, key: bytes, key_name: str) -> tuple[Certificate, Operation]:
     """Return the certificate that matches a key file, and a signer for it. Raises BadInput."""
     certificate_pem, key_pem = user_keys.read_member_identity(certificate, certificate_name, key, key_name)
+    return credentials.read_certificate(certificate_pem, certificate_name), pem_signer(key_pem)
+
+
+def pem_signer(key_pem: str) -> Operation:
+    """Return a signer for a key that is already validated."""
     private = load_pem_private_key(key_pem.encode(), None)
     assert isinstance(private, ec.EllipticCurvePrivateKey)
 
     async def sign(data: bytes) -> bytes:
         return private.sign(data, ec.ECDSA(cose.digest_of(private.public_key())))
 
-    return credentials.read_certificate(certificate_pem, certificate_name), sign
+    return sign
 
 
 def file_decrypter(key: bytes, name: str) -> Operation:

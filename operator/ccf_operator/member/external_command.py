@@ -1,4 +1,4 @@
-"""Runs a member's signing or decryption command.
+"""Runs a member's signing or decryption command. It needs a POSIX system.
 
 The command's arguments can contain a PIN, and its input and output can contain a recovery share. No error from this
 module includes any of them, and the command's standard error is discarded.
@@ -24,14 +24,11 @@ from subprocess import DEVNULL, PIPE, Popen
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.credentials import decode_binary, is_share, is_signature
+from ccf_operator.member.keys import KeyFailure
 
 _PAUSE = 0.01
 _GRACE = 5.0
 """Seconds in which a command can react to SIGTERM, or its child can print a result that is missing at its exit."""
-
-
-class KeyFailure(Exception):
-    """A key or its command did not produce a usable result. The message contains no secret."""
 
 
 class Unavailable(BadInput):

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import yaml
 
+from e2e.harness.kubectl import Kubectl
 from e2e.harness.network import Network
 
 DOCS = Path(__file__).parents[2] / "docs"
-MEMBER = "ccf-member"
 
 
 @dataclass(frozen=True)
@@ -81,29 +81,27 @@ def prepare_cli_user(bank: Network, keys: Path) -> CliUser:
         (keys / f"{member.name}_cert.pem").write_text(member.certificate_pem)
         (keys / f"{member.name}_privk.pem").write_text(member.key_pem)
         (keys / f"{member.name}_enc_privk.pem").write_text(member.encryption_key_pem or "")
-    return CliUser(bank, keys, _kubeconfig_of_a_member(bank, keys / "kubeconfig"))
+    return CliUser(bank, keys, documented_kubeconfig(bank.kubectl, "member-tasks.md", keys / "kubeconfig"))
 
 
-def _kubeconfig_of_a_member(bank: Network, file: Path) -> Path:
-    """Write a kubeconfig for a ServiceAccount with the Role that the documentation specifies for members."""
-    [role] = re.findall(
-        r"```yaml\n(.*?kind: Role\n.*?)```", (DOCS / "operate" / "member-tasks.md").read_text(), re.DOTALL
-    )
-    kubectl = bank.kubectl
-    account = {"kind": "ServiceAccount", "name": MEMBER, "namespace": kubectl.namespace}
+def documented_kubeconfig(kubectl: Kubectl, page: str, file: Path) -> Path:
+    """Write a kubeconfig for a ServiceAccount with the Role that a page in `docs/operate` specifies."""
+    [role] = re.findall(r"```yaml\n(.*?kind: Role\n.*?)```", (DOCS / "operate" / page).read_text(), re.DOTALL)
+    name = yaml.safe_load(role)["metadata"]["name"]
+    account = {"kind": "ServiceAccount", "name": name, "namespace": kubectl.namespace}
     kubectl.apply(
         yaml.safe_load(role),
-        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": MEMBER}},
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name}},
         {
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "RoleBinding",
-            "metadata": {"name": MEMBER},
-            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": MEMBER},
+            "metadata": {"name": name},
+            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name},
             "subjects": [account],
         },
     )
     config = json.loads(kubectl.run("config", "view", "--raw", "--minify", "--output", "json"))
     [user] = config["users"]
-    user["user"] = {"token": kubectl.run("create", "token", MEMBER).strip()}
+    user["user"] = {"token": kubectl.run("create", "token", name).strip()}
     file.write_text(json.dumps(config))
     return file

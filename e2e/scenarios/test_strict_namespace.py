@@ -3,57 +3,20 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 import yaml
 
 from e2e.cluster.layout import API_PORT
-from e2e.harness.assigned_users import ASSIGNED_USER, assigning_users
+from e2e.harness.assigned_users import ASSIGNED_USER
 from e2e.harness.connections import Connection, recording_connections
 from e2e.harness.environment import CHART, OPERATOR_NAMESPACE, RELEASE, Environment
-from e2e.harness.faults import LocalCluster
-from e2e.harness.kubectl import Object
-from e2e.harness.network import Network, Setting, command_with_prelude
+from e2e.harness.network import Network, command_with_prelude
 from e2e.harness.operator_member import NewNetwork, add_operator_member
+from e2e.harness.strict_namespace import namespaced_object
+from e2e.harness.strict_namespace import strict_namespace as strict_namespace
 from e2e.harness.waiting import eventually
-from network_policies import default_deny, documented_policies, is_allowed
-
-LIMITS = {
-    "type": "Container",
-    "max": {"cpu": "1", "memory": "1Gi"},
-    "defaultRequest": {"cpu": "100m", "memory": "128Mi"},
-}
-QUOTA = {
-    "pods": "16",
-    "requests.cpu": "4",
-    "requests.memory": "6Gi",
-    "limits.cpu": "16",
-    "limits.memory": "16Gi",
-    "persistentvolumeclaims": "8",
-}
-
-
-def _object(kind: str, name: str, spec: Object, version: str = "v1") -> Object:
-    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec}
-
-
-@pytest.fixture
-def strict_namespace(setting: Setting, tmp_path: Path) -> Iterator[None]:
-    if not isinstance(setting.faults, LocalCluster):
-        pytest.skip("only the local test cluster can reach a webhook on this machine and record connections")
-    kubectl, namespace = setting.kubectl, setting.kubectl.namespace
-    with assigning_users(kubectl, tmp_path):
-        kubectl.run("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
-        kubectl.apply(
-            _object("LimitRange", "strict", {"limits": [LIMITS]}),
-            _object("ResourceQuota", "strict", {"hard": QUOTA}),
-            default_deny(namespace),
-            *documented_policies(namespace),
-        )
-        kubectl.run("wait", "resourcequota/strict", "--for=jsonpath={.status.used.pods}=0")
-        yield
+from network_policies import default_deny, is_allowed
 
 
 @pytest.mark.usefixtures("strict_namespace")
@@ -91,7 +54,8 @@ def _back_up(bank: Network) -> None:
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     backup = {"network": bank.name, "destination": {"persistentVolumeClaim": {"claimName": "kept"}}}
     bank.kubectl.apply(
-        _object("PersistentVolumeClaim", "kept", claim), _object("CCFBackup", "first", backup, "ccf.dev/v1alpha1")
+        namespaced_object("PersistentVolumeClaim", "kept", claim),
+        namespaced_object("CCFBackup", "first", backup, "ccf.dev/v1alpha1"),
     )
     bank.kubectl.run("wait", "ccfbackup/first", "--for=condition=Verified", "--timeout=100s", timeout=120)
     stored = bank.setting.faults.volume_path(bank.kubectl, "kept").rglob("*.json")

@@ -32,7 +32,7 @@ MEANINGS = {
     Exit.REFUSED: "CCF or the operator refused the request, or the operator has not processed the decision yet.",
     Exit.NOT_NOW: "The command does not apply in the network's current phase.",
     Exit.DECLINED: "You declined the confirmation prompt, or there is no terminal to show it.",
-    Exit.CHECK_FAILED: "The `check` command found at least one failure.",
+    Exit.CHECK_FAILED: "A check, or a step of a drill, failed.",
 }
 
 

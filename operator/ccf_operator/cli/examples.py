@@ -44,6 +44,11 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Check a manifest before you apply it": "check -f bank.yaml",
         "Check all networks in a namespace from a script": "check -n prod -o json",
     },
+    "drill": {
+        "Test the recovery of an empty twin": "drill bank",
+        "Test the newest backup from a scheduled job": "drill bank --from-backup --yes -o json",
+        "Test a manifest before you apply it": "drill -f bank.yaml",
+    },
     "logs": {"Stream the logs of all nodes": "logs bank --follow"},
     "cert": {
         "Save the service certificate for clients": "cert bank > service_cert.pem",

@@ -1,11 +1,14 @@
-"""Waits for a network to reach a state, and shows its progress."""
+"""Waits for a network to reach a state, shows its progress, and lets a signal cancel a wait."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+import signal
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
+import typer
 from rich.console import Console
 from rich.text import Text
 
@@ -68,3 +71,26 @@ class Progress:
         if status.required_action is not None and status.required_action.actor is Actor.PERSON:
             for part in paragraphs(status.next_step):
                 self.out.print(part, crop=False)
+
+
+@contextmanager
+def cancelled_by_termination() -> Iterator[None]:
+    """Cancel the task on SIGTERM or SIGHUP, as on Ctrl-C, so that it deletes what it has created."""
+    task, received = asyncio.current_task(), list[int]()
+    assert task is not None
+
+    def cancel(number: int) -> None:
+        if not received:  # A second cancellation would interrupt the cleanup.
+            received.append(number)
+            task.cancel()
+
+    with suppress(NotImplementedError, RuntimeError):  # Only the main thread on Unix can handle signals.
+        for name in ("SIGTERM", "SIGHUP"):
+            number = getattr(signal, name)
+            asyncio.get_running_loop().add_signal_handler(number, cancel, number)
+    try:
+        yield
+    except asyncio.CancelledError:
+        if received:
+            raise typer.Exit(128 + received[0]) from None
+        raise

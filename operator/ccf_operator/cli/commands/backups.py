@@ -17,6 +17,7 @@ from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_c
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
+from ccf_operator.cli.cluster.waiting import cancelled_by_termination
 from ccf_operator.cli.display.cluster_flags import with_flags, with_flags_in_text
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
@@ -161,7 +162,7 @@ async def backups(
 
 async def _list_location(kubectl: Kubectl, address: str, options: ListingOptions, output: Format) -> None:
     # This module imports the storage library, which no other command needs.
-    from ccf_operator.cli.locations.location_listing import cancelled_by_termination, read_listing
+    from ccf_operator.cli.locations.location_listing import read_listing
 
     with cancelled_by_termination():
         listing = await read_listing(kubectl, address, options)

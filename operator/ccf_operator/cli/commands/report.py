@@ -115,6 +115,17 @@ async def report(
     The archive contains the network's objects with their ledger surveys, events, node and operator logs, and the nodes'
     responses. The command does not read Secrets, and it removes private keys and tokens from everything else.
     """
+    files = await collect_report(kubectl, name, connectivity)
+    file = out or Path(f"{name}-report-{datetime.now(UTC):%Y%m%dT%H%M%SZ}.tar.gz")
+    write_archive(file, files)
+    if output is Format.TEXT:
+        print(f"Wrote {len(files)} files to {file}. Review the archive before you share it.")
+    else:
+        write({"file": str(file), "holds": sorted(files)}, output)
+
+
+async def collect_report(kubectl: Kubectl, name: str, connectivity: Route) -> dict[str, str]:
+    """Return the files of a report, by name. Raises Failure if the network cannot be read."""
     network = await with_archive(kubectl, await load(kubectl, name))
     within = kubectl.within(network.namespace)
     files = {"README.txt": _readme(network)}
@@ -144,12 +155,7 @@ async def report(
         {name: asdict(answers) for name, answers in node_answers.items()}, indent=1, default=str
     )
     files["status.txt"] = _as_text(screen(network, node_answers, datetime.now(UTC)))
-    file = out or Path(f"{name}-report-{datetime.now(UTC):%Y%m%dT%H%M%SZ}.tar.gz")
-    _archive(file, file.name.partition(".")[0], files)
-    if output is Format.TEXT:
-        print(f"Wrote {len(files)} files to {file}. Review the archive before you share it.")
-    else:
-        write({"file": str(file), "holds": sorted(files)}, output)
+    return files
 
 
 def redact(text: str) -> str:
@@ -232,7 +238,9 @@ def _as_text(what: RenderableType) -> str:
     return captured.get()
 
 
-def _archive(file: Path, folder: str, files: dict[str, str]) -> None:
+def write_archive(file: Path, files: dict[str, str]) -> None:
+    """Write a new archive of the redacted files. Raises Failure."""
+    folder = file.name.partition(".")[0]
     try:
         with create_private(file) as opened, tarfile.open(file, "w:gz", opened) as archive:
             for name, text in sorted(files.items()):

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import secrets
-import signal
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-import typer
 from pydantic import ValidationError
 
 from ccf_operator.api.backup_location import BackupLocation
@@ -118,29 +114,6 @@ def _needs_pod(source: BackupLocation, options: ListingOptions) -> bool:
     with suppress(ValueError):  # The storage client reports an invalid endpoint.
         return (urlsplit(options.endpoint or "").hostname or "").rstrip(".").endswith((".svc", ".cluster.local"))
     return False
-
-
-@contextmanager
-def cancelled_by_termination() -> Iterator[None]:
-    """Cancel the task on SIGTERM or SIGHUP, as on Ctrl-C, so that it deletes the pod or the copy of the credentials."""
-    task, received = asyncio.current_task(), list[int]()
-    assert task is not None
-
-    def cancel(number: int) -> None:
-        if not received:  # A second cancellation would interrupt the cleanup.
-            received.append(number)
-            task.cancel()
-
-    with suppress(NotImplementedError, RuntimeError):  # Only the main thread on Unix can handle signals.
-        for name in ("SIGTERM", "SIGHUP"):
-            number = getattr(signal, name)
-            asyncio.get_running_loop().add_signal_handler(number, cancel, number)
-    try:
-        yield
-    except asyncio.CancelledError:
-        if received:
-            raise typer.Exit(128 + received[0]) from None
-        raise
 
 
 def _advice(source: BackupLocation, listing: Listing, *, in_pod: bool) -> str:

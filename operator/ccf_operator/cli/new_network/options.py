@@ -129,7 +129,7 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) ->
         options.image,
         options.nodes,
         members,
-        _read_constitution(options.constitution or ()),
+        read_constitution(options.constitution or ()),
         is_development=options.dev,
         recovery_threshold=options.recovery_threshold,
         command=options.command or (),
@@ -171,7 +171,8 @@ def _read_member(text: str) -> InitialMember:
     return InitialMember(name, pem, load_encryption_public_key(others[0]) if others else None)
 
 
-def _read_constitution(paths: Sequence[Path]) -> dict[str, str]:
+def read_constitution(paths: Sequence[Path]) -> dict[str, str]:
+    """Return the content of each file by name. The default is the built-in constitution. Raises Failure."""
     files = script_files(paths or [Path(str(resources.files("ccf_operator.constitution") / "default"))])
     # CCF's samples have an actions.js for each platform, so names can repeat. Some disks also ignore case.
     has_repeats = len({file.name.lower() for file in files}) < len(files)

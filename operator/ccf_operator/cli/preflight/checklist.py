@@ -86,6 +86,8 @@ class Checklist:
     operator_image: str | None = None
     as_operator: bool = False
     route: Route = Route.AUTO
+    demands: dict[str, quota.Demand] = field(default_factory=dict)
+    """What a recovery needs, by the name of each network whose quota was judged."""
     _reserved: dict[str, list[Object]] = field(default_factory=dict)
     """By namespace, the objects that the networks checked so far have yet to create."""
 
@@ -278,6 +280,7 @@ class Checklist:
         needs, reserved = quota.demand(spec, status, objects, pods), self._reserved.setdefault(namespace, [])
         findings = quota.judge_quotas(quotas, needs, reserved, self.now)
         reserved += needs.initial
+        self.demands[network.name] = needs
         return findings
 
     async def _services(

@@ -1,0 +1,49 @@
+"""A namespace that restricts resources, pod security, user IDs and traffic."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from e2e.harness.assigned_users import assigning_users
+from e2e.harness.faults import LocalCluster
+from e2e.harness.kubectl import Object
+from e2e.harness.network import Setting
+from network_policies import default_deny, documented_policies
+
+LIMITS = {
+    "type": "Container",
+    "max": {"cpu": "1", "memory": "1Gi"},
+    "defaultRequest": {"cpu": "100m", "memory": "128Mi"},
+}
+QUOTA = {
+    "pods": "16",
+    "requests.cpu": "4",
+    "requests.memory": "6Gi",
+    "limits.cpu": "16",
+    "limits.memory": "16Gi",
+    "persistentvolumeclaims": "8",
+}
+
+
+def namespaced_object(kind: str, name: str, spec: Object, version: str = "v1") -> Object:
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+
+@pytest.fixture
+def strict_namespace(setting: Setting, tmp_path: Path) -> Iterator[None]:
+    if not isinstance(setting.faults, LocalCluster):
+        pytest.skip("only the local test cluster can reach a webhook on this machine and record connections")
+    kubectl, namespace = setting.kubectl, setting.kubectl.namespace
+    with assigning_users(kubectl, tmp_path):
+        kubectl.run("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
+        kubectl.apply(
+            namespaced_object("LimitRange", "strict", {"limits": [LIMITS]}),
+            namespaced_object("ResourceQuota", "strict", {"hard": QUOTA}),
+            default_deny(namespace),
+            *documented_policies(namespace),
+        )
+        kubectl.run("wait", "resourcequota/strict", "--for=jsonpath={.status.used.pods}=0")
+        yield

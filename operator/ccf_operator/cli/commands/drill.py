@@ -1,0 +1,257 @@
+"""Implements the `drill` command, which tests a recovery with a disposable network."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.table import Table
+from rich.text import Text
+
+from ccf_operator.cli.arguments import completion_words
+from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.options import Connectivity, Output, on_cluster
+from ccf_operator.cli.arguments.user_files import name_of
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
+from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.cluster.waiting import cancelled_by_termination
+from ccf_operator.cli.commands.report import collect_report, write_archive
+from ccf_operator.cli.display.cluster_flags import with_flags
+from ccf_operator.cli.display.formatting import Format
+from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
+from ccf_operator.cli.display.terminal import warn
+from ccf_operator.cli.drill.consortium import new_consortium
+from ccf_operator.cli.drill.exercises import Exercises
+from ccf_operator.cli.drill.guards import check_cluster
+from ccf_operator.cli.drill.inventory import Inventory, abandoned_drills, another_drill, find_drills, new_name
+from ccf_operator.cli.drill.original import Original, read_original
+from ccf_operator.cli.drill.plan import Plan, Step, plan_copy, plan_twin
+from ccf_operator.cli.drill.twin import twin_spec
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.confirmation import confirm
+from ccf_operator.cli.new_network.options import read_constitution
+from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.cli.preflight.manifest import parse_manifest
+from ccf_operator.cli.preflight.reads import current_namespace
+from ccf_operator.model import labels
+from ccf_operator.model.command_lines import plugin_command
+
+_TIMEOUT = 600
+_COPY_TIMEOUT = 6 * 3600
+
+Name = Annotated[
+    str | None,
+    typer.Argument(metavar="[NETWORK]", help="Name of the CCFNetwork.", autocompletion=completion_words.networks),
+]
+
+
+@dataclass(frozen=True)
+class DrillOptions:
+    """Holds the options that shape a drill."""
+
+    filename: Annotated[
+        Path | None,
+        typer.Option(
+            "--filename", "-f", metavar="FILE", help="Manifest of the network, its schedules and its archive."
+        ),
+    ] = None
+    from_backup: Annotated[
+        bool, typer.Option("--from-backup", help="Recover the newest backup or archive instead of an empty twin.")
+    ] = False
+    skip_archive: Annotated[
+        bool, typer.Option("--skip-archive", help="With --from-backup, use a backup even if the archive is newer.")
+    ] = False
+    prefix: Annotated[
+        str | None,
+        typer.Option(metavar="PATH", help="Parent of the twin's backups. By default, they are next to your prefix."),
+    ] = None
+    with_secrets: Annotated[
+        bool, typer.Option("--with-secrets", help="Give the application its Secrets, if it cannot start without them.")
+    ] = False
+    priority_class: Annotated[
+        str | None, typer.Option(metavar="NAME", help="PriorityClass of the drill's pods. By default, they name none.")
+    ] = None
+
+
+@on_cluster
+async def drill(
+    kubectl: Kubectl,
+    options: DrillOptions,
+    name: Name = None,
+    clean_up: Annotated[bool, typer.Option("--clean-up", help="Only delete what killed drills have left.")] = False,
+    seconds: Annotated[
+        int | None,
+        typer.Option(
+            "--timeout", metavar="SECONDS", min=1, help="Limit of each wait: 600, or 21600 with --from-backup."
+        ),
+    ] = None,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Start without prompting.")] = False,
+    output: Output = Format.TEXT,
+    connectivity: Connectivity = Route.AUTO,
+) -> None:
+    """Test a recovery without touching your network.
+
+    The command creates a twin with the same image, storage and pod settings, its own member and an empty ledger. It
+    replaces a node, loses the quorum, and restores backups. With --from-backup, it instead recovers the public ledger
+    of your newest backup, in a copy that nobody can open.
+
+    The command shows its plan and prompts first. It deletes what it created, and lists what remains. If a step fails,
+    it writes a report to the current directory, and the exit code is 10.
+    """
+    _check_usage(name, options, clean_up=clean_up)
+    out = message_console(output)
+    seconds = seconds or (_COPY_TIMEOUT if options.from_backup else _TIMEOUT)
+    original = None if clean_up else await _read(kubectl, name, options.filename)
+    kubectl = kubectl.within(original.namespace if original else await current_namespace(kubectl))
+    inventory, earlier = Inventory(kubectl, new_name(), seconds), await find_drills(kubectl)
+    plan, exercises = Plan([], []), None
+    if original is not None:
+        plan, exercises = await _plan(original, inventory, options, connectivity, out)
+    remaining: list[str] = []
+    report = None
+
+    async def delete(*drills: Inventory) -> str:
+        for found in drills:
+            unfinished = f"The objects of {found.name}. Run: {with_flags(plugin_command('drill', '--clean-up'))}"
+            remaining.append(unfinished)
+            remaining[-1:] = await found.delete_all()
+        return ""
+
+    async def delete_earlier() -> str:
+        return await delete(*await abandoned_drills(kubectl, earlier, seconds))
+
+    if earlier:
+        plan.steps.insert(0, Step("clean-up-earlier", f"Delete {', '.join(earlier)}, if abandoned", delete_earlier))
+    last = [Step("clean-up", "Delete the drill's objects", lambda: delete(inventory))] if exercises else []
+    if steps := plan.steps + last:
+        _print_list(out, f"Plan of {inventory.name} in namespace {kubectl.namespace}", [step.title for step in steps])
+        _print_list(out, "Not tested", plan.untested)
+        confirm("Continue?", "You declined, so nothing was changed.", skip_prompt=yes)
+    with cancelled_by_termination():
+        async with inventory.heartbeat():
+            try:
+                for step in plan.steps:
+                    if not await step.run(out):
+                        report = exercises and await _write_report(exercises, steps)
+                        break
+            finally:
+                for step in last:
+                    await step.run(out)
+                result = {
+                    "drill": inventory.name,
+                    "network": original and original.name,
+                    "namespace": kubectl.namespace,
+                    "passed": all(step.result is Result.PASS for step in steps),
+                    "steps": [step.document() for step in steps],
+                    "recovered": exercises and exercises.recovered,
+                    "untested": plan.untested,
+                    "remaining": remaining,
+                    "report": report,
+                }
+                _show_result(out, result, output)
+    if failure := next((step.failure for step in steps if step.failure), None):
+        raise failure
+
+
+def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> None:
+    if clean_up and (name is not None or options != DrillOptions()):
+        raise Failure(Exit.USAGE, "--clean-up applies to the whole namespace.", "Remove the network and its options.")
+    if not clean_up and not name and options.filename is None:
+        raise Failure(Exit.USAGE, "The command needs a network.", "Give its name, or its manifest with --filename.")
+    if options.from_backup and options.prefix is not None:
+        raise Failure(Exit.USAGE, "--from-backup writes nothing to the storage.", "Remove --prefix.")
+    if options.skip_archive and not options.from_backup:
+        raise Failure(Exit.USAGE, "--skip-archive requires --from-backup.", "Add --from-backup.")
+
+
+async def _read(kubectl: Kubectl, name: str | None, file: Path | None) -> Original:
+    if file is None:
+        found = await load(kubectl, name or "")
+        return await read_original(kubectl, {"metadata": found.metadata, "spec": found.spec}, ())
+    objects, namespace = read_objects(file), await current_namespace(kubectl)
+    manifest = parse_manifest(objects, name_of(file), namespace, enforced=kubectl.namespace is not None)
+    networks = [raw for raw in manifest.networks if name in (None, raw["metadata"]["name"])]
+    if len(networks) != 1:
+        why = f"{name_of(file)} contains {len(networks)} CCFNetworks{f' named {name!r}' if name else ''}."
+        raise Failure(Exit.USAGE, why, "Name one network of the manifest.")
+    kubectl = kubectl.within(namespace := networks[0]["metadata"]["namespace"])
+    kinds = (labels.SCHEDULE_KIND, labels.ARCHIVE_KIND)
+    planned = [await _validated(kubectl, raw) for kind in kinds for raw in manifest.of_kind(kind, namespace).values()]
+    return await read_original(kubectl, await _validated(kubectl, networks[0]), planned)
+
+
+async def _validated(kubectl: Kubectl, raw: Object) -> Object:
+    """Return an object with the API server's defaults. The dry run uses another name, in case the object exists."""
+    renamed = json.dumps(raw | {"metadata": {"name": new_name()}})
+    found: Object = json.loads(await kubectl.run("create", "--dry-run=server", "-f", "-", "-o", "json", stdin=renamed))
+    found["metadata"]["name"] = raw["metadata"]["name"]
+    return found
+
+
+async def _plan(
+    original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console
+) -> tuple[Plan, Exercises]:
+    kubectl = inventory.kubectl
+    restore = original.newest_copy(skip_archive=options.skip_archive) if options.from_backup else None
+    selecting = await kubectl.list("services,poddisruptionbudgets", "")
+    spec, omitted = twin_spec(original.spec, selecting, with_secrets=options.with_secrets, restore=restore)
+    consortium, constitution = new_consortium(), read_constitution(())
+    spec["members"] = [consortium.member_spec]
+    spec["constitution"] = {"configMapRef": {"name": inventory.name}, "files": list(constitution)}
+    if options.priority_class:
+        spec["pods"]["priorityClassName"] = options.priority_class
+    exercises = Exercises(inventory, spec, consortium, route, out)
+    plan = plan_copy(restore, exercises) if restore else plan_twin(original, exercises, options.prefix)
+    config_map = inventory.manifest("ConfigMap", inventory.name, data=constitution)
+
+    async def check() -> str:
+        warning = await check_cluster(kubectl, [config_map, exercises.network(), *plan.objects], route)
+        await inventory.create(config_map)
+        if others := (await find_drills(kubectl)).keys() - {inventory.name}:
+            raise another_drill(min(others))
+        return warning
+
+    plan.steps.insert(0, Step("check", "Check the policies and quotas", check))
+    if omitted:
+        plan.untested.append(f"Settings that could affect network {original.name}: {', '.join(omitted)}.")
+    return plan, exercises
+
+
+async def _write_report(exercises: Exercises, steps: Sequence[Step]) -> str | None:
+    name = exercises.inventory.name
+    summary = {"steps": [step.document() for step in steps], "network": exercises.network()}
+    files, file = {"drill.json": json.dumps(summary, indent=1)}, Path(f"{name}-report.tar.gz")
+    with suppress(Failure, KubectlFailed):  # The network may not exist.
+        files |= await collect_report(exercises.inventory.kubectl, name, exercises.route)
+    try:
+        write_archive(file, files)
+    except Failure as failure:
+        warn(failure.why)
+        return None
+    return str(file)
+
+
+def _show_result(out: Console, result: Object, output: Format) -> None:
+    if output is not Format.TEXT:
+        write(result, output)
+        return
+    table = Table("Step", "Time", "Result", "Details", box=None)
+    for step in result["steps"]:
+        table.add_row(step["id"], f"{step['seconds']:.0f} s", step["result"], Text(step["message"], overflow="fold"))
+    print_sections(out, titled("Results", table) if result["steps"] else "No drill has left objects here.")
+    _print_list(out, "Not tested", result["untested"])
+    _print_list(out, "These remain, and can cost money until you delete them", result["remaining"])
+    if result["report"]:
+        out.print(f"Review {result['report']}, and attach it if you report a bug.", soft_wrap=True)
+
+
+def _print_list(out: Console, title: str, items: Sequence[str]) -> None:
+    if items:
+        print_sections(out, titled(title, *(marked("-", item) for item in items)))

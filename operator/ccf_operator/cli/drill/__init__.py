@@ -1,0 +1,1 @@
+"""Tests a recovery with a disposable network: an empty twin, or a copy from a backup."""

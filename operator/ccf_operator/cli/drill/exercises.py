@@ -1,0 +1,187 @@
+"""Performs the steps of a drill. Each returns a remark for the results, or raises Failure or KubectlFailed."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import secrets
+from collections.abc import Awaitable, Callable, Collection
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from functools import partial
+from typing import TypeVar
+
+from rich.console import Console
+from rich.text import Text
+
+from ccf_operator.api.archive import CCFArchiveStatus
+from ccf_operator.api.backup import CCFBackupStatus
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import Actor
+from ccf_operator.cli.cluster import decisions, waiting
+from ccf_operator.cli.cluster.connectivity import Route
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
+from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.cluster.tolerant_reading import read_status
+from ccf_operator.cli.connections.cluster_access import open_session
+from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.drill import verdicts
+from ccf_operator.cli.drill.consortium import Consortium
+from ccf_operator.cli.drill.inventory import Inventory
+from ccf_operator.cli.drill.original import SNAPSHOT
+from ccf_operator.cli.drill.twin import address
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.model import labels
+
+STALLED_SECONDS = 45.0
+
+T = TypeVar("T")
+
+
+@dataclass
+class Exercises:
+    """The steps for one network. `recovered` is the result of `recover_copy`."""
+
+    inventory: Inventory
+    spec: Object
+    consortium: Consortium
+    route: Route
+    out: Console
+    recovered: dict[str, object] | None = None
+    _tokens: set[str] = field(default_factory=set)
+
+    @property
+    def _kubectl(self) -> Kubectl:
+        return self.inventory.kubectl
+
+    def network(self, **changes: object) -> Object:
+        """Return the manifest of the network."""
+        return self.inventory.manifest(labels.KIND, self.inventory.name, spec=self.spec | changes)
+
+    async def open(self, **changes: object) -> str:
+        """Create the twin and open it."""
+        if "snapshotBefore" in self.spec.get("recovery", {}):
+            await self.inventory.remember("snapshots")
+        await self.inventory.create(self.network(**changes))
+        return await self._verify(await self._serve())
+
+    async def replace_node(self) -> str:
+        """Delete the pod of one node. If that would lose the quorum, ask the operator to replace the node."""
+        if self.spec["nodes"] > majority(self.spec["nodes"]):
+            return await self.lose(1)
+        nodes = _serving(await self._serve())[:1]
+        patch = json.dumps({"spec": {"rollout": {"replace": nodes}}})
+        await self._kubectl.run(
+            "patch", f"{labels.KIND}.{labels.GROUP}", self.inventory.name, "--type=merge", "-p", patch
+        )
+        return await self._verify(await self._serve(without=nodes))
+
+    async def lose(self, count: int) -> str:
+        """Delete the pods of some nodes, and leave it to the operator to notice."""
+        before = await self._serve()
+        nodes = _serving(before)[:count]
+        await self._kubectl.run("delete", "pods", *nodes, "--wait=false")
+        after = await self._serve(without=nodes)
+        approvals = [past.approval for past in after.status.history if past not in before.status.history]
+        losses = [loss for found in approvals if found and not found.standing for loss in found.possible_loss]
+        remark = f" A real recovery would wait for an approval: {losses[0]}" if losses else ""
+        return await self._verify(after) + remark
+
+    async def store(self, manifest: Object) -> str:
+        """Create a CCFBackup or a CCFArchive, and wait until it is complete."""
+        kind, name = manifest["kind"], manifest["metadata"]["name"]
+        destination = manifest["spec"]["destination"]
+
+        async def is_stored() -> None:
+            status = (await self._kubectl.get(f"{kind}.{labels.GROUP}", name) or {}).get("status", {})
+            if kind == labels.BACKUP_KIND:
+                verdicts.require_backup(read_status(CCFBackupStatus, status, name))
+            else:
+                verdicts.require_archived(read_status(CCFArchiveStatus, status, name), max(self.consortium.committed))
+
+        if SNAPSHOT in destination:
+            await self.inventory.remember("snapshots")
+        else:
+            await self.inventory.remember("files", address(destination))
+        await self.inventory.create(manifest)
+        await self._retry(is_stored)
+        return await self._verify(await self._serve(), commits=False)
+
+    async def restore(self, restore: Object) -> str:
+        """Delete the twin with all its volumes, and restore it."""
+        await self.inventory.delete_network()
+        return await self.open(restore=restore)
+
+    async def recover_copy(self) -> str:
+        """Create a copy from a backup, and wait for the operator's result."""
+
+        async def result() -> tuple[str, dict[str, object]]:
+            return verdicts.recovered_copy((await load(self._kubectl, self.inventory.name)).status, datetime.now(UTC))
+
+        await self.inventory.create(self.network())
+        text, self.recovered = await self._retry(result)
+        return text
+
+    async def _serve(self, without: Collection[str] = ()) -> Network:
+        """Act as the member and the administrator, until all nodes serve and none of them is in `without`."""
+
+        async def advance() -> Network:
+            network = await load(self._kubectl, self.inventory.name)
+            status, action = network.status, network.status.required_action
+            if action is not None and action.actor is Actor.MEMBERS:
+                await self._in_session(partial(self.consortium.act, kind=action.kind))
+            elif status.reason == Reason.APPROVAL_REQUIRED:
+                await self._decide(network, decisions.approve_decision(network, "Drill"))
+            elif status.orphaned_volumes is not None and status.orphaned_volumes.token is not None:
+                await self._decide(network, decisions.adopt_decision(network, None, "Drill"))
+            elif waiting.is_serving(status) and set(_serving(network)).isdisjoint(without):
+                return network
+            raise verdicts.network_problem(status)
+
+        return await self._retry(advance)
+
+    async def _decide(self, network: Network, decision: decisions.Decision) -> None:
+        if decision.token not in self._tokens:
+            spec = decisions.manifest(network, decision)["spec"]
+            name = f"{network.name}-{secrets.token_hex(3)}"
+            await self.inventory.create(self.inventory.manifest(labels.DECISION_KIND, name, spec=spec))
+            self._tokens.add(decision.token)
+
+    async def _verify(self, network: Network, *, commits: bool = True) -> str:
+        """Commit more transactions, and check all of them on every node."""
+        if commits:
+            await self._retry(partial(self._in_session, self.consortium.commit))
+        for node in _serving(network):
+            await self._retry(partial(self._in_session, self.consortium.verify, node))
+        return f"Every node has all {len(self.consortium.committed)} transactions and their receipts."
+
+    async def _in_session(self, use: Callable[[Session], Awaitable[None]], node: str | None = None) -> None:
+        async with open_session(self._kubectl, self.inventory.name, node=node, connectivity=self.route) as session:
+            await use(session)
+
+    async def _retry(self, attempt: Callable[[], Awaitable[T]]) -> T:
+        """Repeat an attempt as `verdicts` describes, and print each new cause."""
+        clock = asyncio.get_running_loop().time
+        began = moved = clock()
+        shown = set()
+        while True:
+            try:
+                return await attempt()
+            except (Failure, KubectlFailed) as error:
+                failure = error if isinstance(error, Failure) else cluster_failure(error)
+            if not isinstance(failure, verdicts.Stalled):
+                moved = clock()
+            if failure.code is Exit.CHECK_FAILED or clock() - moved > STALLED_SECONDS:
+                raise Failure(Exit.CHECK_FAILED, failure.why, failure.fix)
+            if clock() - began > self.inventory.timeout:
+                raise Failure(Exit.CHECK_FAILED, f"The step timed out. {failure.why}", failure.fix)
+            if clock() - began > waiting.QUIET_SECONDS and failure.why not in shown:
+                shown.add(failure.why)
+                self.out.print(Text(f"  {shorten(failure.why)}", style="dim"), soft_wrap=True)
+            await asyncio.sleep(waiting.POLL_SECONDS)
+
+
+def _serving(network: Network) -> list[str]:
+    return [record.name for record in network.status.nodes if record.serving]

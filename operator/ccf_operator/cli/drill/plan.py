@@ -1,0 +1,107 @@
+"""Lists the steps of a drill, and runs and records each of them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from rich.console import Console
+from rich.text import Text
+
+from ccf_operator.cli.cluster.kubectl import KubectlFailed, Object, cluster_failure
+from ccf_operator.cli.drill.exercises import Exercises
+from ccf_operator.cli.drill.original import Original, restore_source
+from ccf_operator.cli.drill.twin import address, own_location
+from ccf_operator.cli.errors import Failure
+from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.model import labels
+
+_KEYS = "Each member can test its keys with 'kubectl ccf keys check'."
+
+
+@dataclass
+class Step:
+    """A step and its result. Scripts depend on `id`."""
+
+    id: str
+    title: str
+    perform: Callable[[], Awaitable[str]]
+    result: Result = Result.SKIPPED
+    seconds: float = 0.0
+    message: str = ""
+    failure: Failure | None = None
+
+    async def run(self, out: Console) -> bool:
+        """Perform the step, and return whether it passed."""
+        out.print(Text(self.title, style="head"), soft_wrap=True)
+        began = time.monotonic()
+        self.message = "The step was interrupted."
+        try:
+            self.message = await self.perform()
+        except (Failure, KubectlFailed) as error:
+            self.failure = error if isinstance(error, Failure) else cluster_failure(error)
+            self.message = self.failure.why
+        self.result = Result.FAILURE if self.failure else Result.PASS
+        self.seconds = round(time.monotonic() - began, 1)
+        return self.failure is None
+
+    def document(self) -> Object:
+        """Return the result for JSON or YAML output."""
+        found = {"id": self.id, "title": self.title, "result": self.result.value, "seconds": self.seconds}
+        return found | {"message": self.message, "fix": self.failure and self.failure.fix}
+
+
+@dataclass
+class Plan:
+    """What a drill does and does not test. `objects` are the backups and archives that it creates."""
+
+    steps: list[Step]
+    untested: list[str]
+    objects: list[Object] = field(default_factory=list)
+
+
+def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> Plan:
+    """Return the plan for an empty twin."""
+    nodes, inventory = exercises.spec["nodes"], exercises.inventory
+    steps = [
+        Step("open", "Create and open an empty twin", exercises.open),
+        Step("replace", "Replace a node", exercises.replace_node),
+    ]
+    if majority(nodes) < nodes:
+        steps.append(Step("lose-majority", "Lose a majority of the nodes", partial(exercises.lose, majority(nodes))))
+    steps.append(Step("lose-all", "Lose all nodes", partial(exercises.lose, nodes)))
+    untested = [
+        "A power cut, a lost host or zone, and a failover. The drill only deletes pods.",
+        "Your application's endpoints, and your ledger. To test the ledger, use --from-backup.",
+        f"Your constitution, members and agents. {_KEYS}",
+    ]
+    plan = Plan(steps, untested)
+
+    def add_copy(kind: str, what: str, spec: Object, location: Object) -> None:
+        name = f"{inventory.name}-{len(plan.objects)}"
+        own = own_location(location, name, prefix)
+        manifest = inventory.manifest(kind, name, spec=spec | {"network": inventory.name, "destination": own})
+        restore = {"source": restore_source(own, name)} | ({"archive": {}} if kind == labels.ARCHIVE_KIND else {})
+        plan.objects.append(manifest)
+        steps.append(Step(what, f"Write the {what} to {address(own)}", partial(exercises.store, manifest)))
+        title = f"Delete the twin, and restore the {what}"
+        steps.append(Step(f"restore-{what}", title, partial(exercises.restore, restore)))
+
+    for location in original.backup_locations:
+        add_copy(labels.BACKUP_KIND, "backup", {}, location)
+    if (archive := original.archive) is not None:
+        add_copy(labels.ARCHIVE_KIND, "archive", archive["spec"], original.location_of(archive))
+    if not original.backup_locations:
+        untested.append("Backups, because the network has no CCFBackupSchedule and no complete CCFBackup.")
+    return plan
+
+
+def plan_copy(restore: Object, exercises: Exercises) -> Plan:
+    """Return the plan for a copy from a backup."""
+    what = "archive" if "archive" in restore else "newest backup"
+    title = f"Recover the public ledger from the {what} in {address(restore['source'])}"
+    untested = [f"Decryption of the private ledger, because the drill uses no recovery share. {_KEYS}"]
+    return Plan([Step("recover-copy", title, exercises.recover_copy)], untested)

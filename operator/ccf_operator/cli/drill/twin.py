@@ -1,0 +1,110 @@
+"""Derives the spec of a drill's network, without the settings through which it could affect the original."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from copy import deepcopy
+
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.drill.original import SNAPSHOT
+from ccf_operator.model import labels
+
+Path = tuple[str, ...]
+
+_REPLACED: Sequence[Path] = (
+    ("recoveryThreshold",),
+    ("deletionProtection",),
+    ("restore",),
+    ("standby",),
+    ("rollout",),
+    ("recovery", "mode"),
+)
+_SHARED: Sequence[Path] = (
+    ("services",),
+    ("governance", "operatorMember"),
+    ("certificates", "subjectAltNames"),
+    ("clientInterface", "redirections", "primaryAddress"),
+    ("clientInterface", "redirections", "backupAddress"),
+    ("pods", "sidecars"),
+    ("pods", "priorityClassName"),
+)
+_NOT_IN_COPY: Sequence[Path] = (("dnsSuffix",), ("extraInterfaces",), ("recovery", "snapshotBefore"))
+
+
+def twin_spec(
+    original: Object, selecting: Sequence[Object], *, with_secrets: bool, restore: Object | None
+) -> tuple[Object, list[str]]:
+    """Return the spec, and the settings that it omits. The caller replaces the members and the constitution.
+
+    `selecting` are the namespace's Services and PodDisruptionBudgets. `restore` is set for a copy from a backup.
+    """
+    spec = deepcopy(original)
+    pods = spec.setdefault("pods", {})
+    for path in _REPLACED:
+        _remove(spec, path)
+    paths = [*_SHARED, *(_NOT_IN_COPY if restore else ())]
+    paths += [("pods", "labels", key) for raw in selecting for key in _selected_labels(raw, pods.get("labels", {}))]
+    paths += [("pods", "annotations", key) for key in pods.get("annotations", {}) if key.startswith("external-dns.")]
+    omitted = [".".join(path) for path in paths if _remove(spec, path)]
+    mounted = {mount["name"] for mount in pods.get("volumeMounts", ())}
+    pods["volumes"] = [volume for volume in pods.get("volumes", ()) if volume["name"] in mounted]
+    if not with_secrets:
+        omitted += _remove_secrets(spec)
+    return spec | ({"nodes": 1, "restoreDrill": restore} if restore else {}), omitted
+
+
+def _remove(spec: Object, path: Path) -> object:
+    for name in path[:-1]:
+        spec = spec.get(name, {})
+    return spec.pop(path[-1], None)
+
+
+def _remove_secrets(spec: Object) -> list[str]:
+    """Remove the application's Secrets, with which it could act as the original. Return what was removed."""
+    pods = spec["pods"]
+    variables = [item["name"] for item in spec.get("env", ()) if "secretKeyRef" in item.get("valueFrom", {})]
+    volumes = [volume["name"] for volume in pods["volumes"] if "secret" in volume]
+    for parent, key, names in ((spec, "env", variables), (pods, "volumes", volumes), (pods, "volumeMounts", volumes)):
+        parent[key] = [item for item in parent.get(key, ()) if item["name"] not in names]
+    return [f"the Secret in {name} (see --with-secrets)" for name in (*variables, *volumes)]
+
+
+def _selected_labels(raw: Object, own: Object) -> Iterator[str]:
+    selector = raw["spec"].get("selector") or {}
+    wanted = selector if raw["kind"] == "Service" else selector.get("matchLabels", {})
+    if labels.NETWORK not in wanted:
+        yield from (key for key, value in wanted.items() if own.get(key) == value)
+        yield from (term["key"] for term in selector.get("matchExpressions", ()))
+
+
+def selects_every_network(service: Object) -> bool:
+    """Return whether a Service would send the original's clients to the pods of a drill."""
+    selector = service["spec"].get("selector") or {}
+    common = {labels.NAME: "ccf", labels.MANAGED_BY: "ccf-operator"}
+    if not selector or selector.keys() & {labels.NETWORK, labels.NODE, labels.VOLUME}:
+        return False
+    return all(key.startswith(f"{labels.GROUP}/") or common.get(key) == value for key, value in selector.items())
+
+
+def own_location(location: Object, name: str, parent: str | None) -> Object:
+    """Return a location in the same storage. It is next to the original's, whose searches include longer prefixes."""
+    if SNAPSHOT in location:
+        return location
+    own = deepcopy(location) | {"prefix": f"{parent.rstrip('/')}/{name}" if parent else f"{location['prefix']}-{name}"}
+    if lock := own.get("s3", {}).get("objectLockRetention"):
+        lock["days"] = 1
+    return own
+
+
+def address(location: Object) -> str:
+    """Return a location as the backup commands write it."""
+    match location:
+        case {"s3": {"bucket": name}}:
+            return f"s3://{name}/{location['prefix']}"
+        case {"gcs": {"bucket": name}}:
+            return f"gs://{name}/{location['prefix']}"
+        case {"azure": {"container": name}}:
+            return f"az://{name}/{location['prefix']}"
+        case {"persistentVolumeClaim": {"claimName": name}}:
+            return f"pvc://{name}/{location['prefix']}"
+    return "a VolumeSnapshot"

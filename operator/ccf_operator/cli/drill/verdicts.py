@@ -1,0 +1,82 @@
+"""Decides from a status whether a step of a drill is complete.
+
+A step that is not complete raises Failure with its current cause. The drill retries it until its timeout, unless the
+code is CHECK_FAILED, or the failure is `Stalled` for some time.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ccf_operator.api.archive import CCFArchiveStatus
+from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
+from ccf_operator.api.health import HealthCondition
+from ccf_operator.api.obstacle_status import ObstacleSource
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import Actor
+from ccf_operator.api.restore_status import DrillResult
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.display.formatting import span
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model.txid import TxID
+
+_IMAGE = "Check that CCF in spec.image can start in Recover mode and read its ledger. The report has its last output."
+_STORAGE = "Check the location and its credentials. If they allow only certain prefixes, name one with --prefix."
+_SLOW = "Check that the operator is running. If the cluster is only slow, raise --timeout."
+
+
+class Stalled(Failure):
+    """Reports a cause that is unlikely to go away without a person."""
+
+
+def network_problem(status: NetworkStatus) -> Failure:
+    """Return why a network is not where the drill wants it."""
+    causes = [obstacle.message for obstacle in status.obstacles[:1]]
+    causes += [status.join_failures.message] if status.join_failures is not None else []
+    why = status.message or "The operator has not reported on the network."
+    why = " ".join([why, *(cause for cause in causes if cause not in why)])
+    needs_person = status.required_action is not None and status.required_action.actor is Actor.PERSON
+    # An autoscaler or a storage driver can take minutes.
+    may_pass = any(found.source in (ObstacleSource.SCHEDULER, ObstacleSource.STORAGE) for found in status.obstacles)
+    fix = _IMAGE if status.reason == Reason.NOTHING_RECOVERED else status.next_step if needs_person else _SLOW
+    return (Stalled if needs_person and not may_pass else Failure)(Exit.NOT_NOW, why, fix)
+
+
+def require_backup(status: CCFBackupStatus) -> None:
+    """Raise Failure unless a backup is complete and verified."""
+    if (verified := status.condition(BackupCondition.VERIFIED)) is not None and verified.status == "True":
+        return
+    if status.last_failure is not None and status.completed_at is None:
+        raise Stalled(Exit.NOT_NOW, f"{status.last_failure.reason}: {status.last_failure.message}", _STORAGE)
+    raise _storage_problem(status)
+
+
+def require_archived(status: CCFArchiveStatus, last: TxID) -> None:
+    """Raise Failure unless an archive has reached a transaction."""
+    if status.tx_id is None or status.tx_id < last:
+        raise _storage_problem(status)
+
+
+def _storage_problem(status: CCFBackupStatus | CCFArchiveStatus) -> Failure:
+    for condition in status.conditions:
+        if condition.type == HealthCondition.STALLED:
+            return Stalled(Exit.NOT_NOW, f"{condition.reason}: {condition.message}", _STORAGE)
+    return Failure(Exit.NOT_NOW, next((found.message for found in status.conditions), "Nothing is stored yet."), _SLOW)
+
+
+def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str, object]]:
+    """Return what CCF recovered from a backup, as a sentence and as data. Raises Failure until it has."""
+    if (drill := status.restore_drill) is None and status.observed_generation is not None:
+        raise Failure(Exit.CHECK_FAILED, "The operator does not support this drill.", "Upgrade the operator.")
+    if drill is None or drill.result is DrillResult.RUNNING:
+        raise network_problem(status)
+    if drill.result is not DrillResult.RECOVERED:
+        fix = f"If the backup is damaged, create one under a new prefix now. If CCF failed: {_IMAGE}"
+        raise Failure(Exit.CHECK_FAILED, drill.message or status.message, fix)
+    text = f"CCF recovered the public ledger up to TxID {drill.tx_id}."
+    data: dict[str, object] = {"txID": str(drill.tx_id)}
+    if (backup := drill.backup) is not None and backup.created_at is not None:
+        age = now - backup.created_at
+        text += f" The source is {backup.name}, which is {span(age)} old. {backup.warning or ''}".rstrip()
+        data |= {"backup": backup.name, "ageSeconds": round(age.total_seconds())}
+    return text, data

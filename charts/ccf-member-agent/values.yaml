@@ -110,6 +110,9 @@ metrics:
     # URL at which your team can read the Markdown files in docs/runbooks. If empty, each alert links to a path in the
     # repository.
     runbookBaseUrl: ""
+    # Label matchers, such as `consortium="bank"`, that select the agents of all members of this network. If set, an
+    # alert fires when the ready agents cannot meet the recovery threshold. Set it in one release for each network.
+    consortiumSelector: ""
 
 serviceAccount:
   # Name of the agent's ServiceAccount, which has no permissions and no mounted token. Defaults to the release's full

@@ -1,46 +1,71 @@
 # Alerts for CCF networks and the operator. Each alert links to its page in docs/runbooks.
+# The networks of `kubectl ccf drill` fail on purpose, so only CCFDrillLeftBehind selects them.
 groups:
   - name: ccf-networks
     rules:
       - alert: CCFQuorumSuspected
-        expr: ccf_network_quorum{verdict="Suspected"} == 1
+        expr: ccf_network_quorum{verdict="Suspected", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: The operator sees no quorum in network {{ $labels.namespace }}/{{ $labels.network }}. It cannot prove that the quorum is lost, so it has not started a recovery.
           runbook_url: docs/runbooks/quorum-suspected.md
       - alert: CCFQuorumLost
-        expr: ccf_network_quorum{verdict="Lost"} == 1
+        expr: ccf_network_quorum{verdict="Lost", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has permanently lost its quorum and is not serving clients.
           runbook_url: docs/runbooks/recovery-in-progress.md
       - alert: CCFNetworkBlocked
-        expr: ccf_network_phase{phase="Blocked"} == 1
+        expr: ccf_network_phase{phase="Blocked", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} is blocked until an administrator acts. See its status.nextStep.
           runbook_url: docs/runbooks/network-blocked.md
       - alert: CCFMembersAwaited
-        expr: ccf_network_required_action{actor="Members"} == 1
+        expr: ccf_network_required_action{actor="Members", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been waiting for its members to act for more than an hour.
           runbook_url: docs/runbooks/awaiting-members.md
       - alert: CCFNoLossTolerated
-        expr: ccf_network_tolerated_volume_losses <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2
+        expr: ccf_network_tolerated_volume_losses{network!~"ccf-drill-[0-9a-f]{8}"} <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: If network {{ $labels.namespace }}/{{ $labels.network }} loses one more Kubernetes node together with its volume, a recovery may lose data.
           runbook_url: docs/runbooks/volumes-at-risk.md
+      - alert: CCFNetworkUnrecoverable
+        # This covers every reason that has no other alert. A network that has never opened has nothing to recover.
+        # The result omits the reason, so that a change of the reason does not notify again.
+        expr: >-
+          count by (namespace, network) (ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
+          reason!~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"})
+          unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} could not recover from a quorum loss, or its PVCs are being deleted. See its Recoverable condition.
+          runbook_url: docs/runbooks/volumes-at-risk.md
+      - alert: CCFRecoveryAtRisk
+        # Routine node replacements cause some of these reasons. CCFNetworkBlocked and CCFNoLossTolerated take precedence.
+        expr: >-
+          count by (namespace, network) (ccf_network_unrecoverable{reason=~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"})
+          unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
+          unless on (namespace, network)
+          (ccf_network_tolerated_volume_losses <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A recovery of network {{ $labels.namespace }}/{{ $labels.network }} could not rely on all of its volumes. See its Recoverable condition.
+          runbook_url: docs/runbooks/volumes-at-risk.md
       - alert: CCFPlacementAtRisk
         # The second metric is 0 if the cluster allows nothing better and the spec does not require it.
         expr: >-
-          count by (namespace, network) (ccf_network_survives_loss == 0
+          count by (namespace, network) (ccf_network_survives_loss{network!~"ccf-drill-[0-9a-f]{8}"} == 0
           and on (namespace, network, domain) ccf_network_survival_expected == 1)
         for: 30m
         labels: {severity: warning}
@@ -48,53 +73,62 @@ groups:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} loses its quorum if one Kubernetes node or one zone fails. See its FailureTolerant condition.
           runbook_url: docs/runbooks/placement-at-risk.md
       - alert: CCFPodsUnprotected
-        expr: ccf_network_condition{condition="EvictionProtected", status="false"} == 1
+        expr: ccf_network_condition{condition="EvictionProtected", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has a serving pod that no PodDisruptionBudget protects. See its EvictionProtected condition.
           runbook_url: docs/runbooks/pods-unprotected.md
       - alert: CCFServiceUnavailable
-        expr: ccf_network_condition{condition="ServicesReady", status="false"} == 1
+        expr: ccf_network_condition{condition="ServicesReady", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A Service of network {{ $labels.namespace }}/{{ $labels.network }} is missing or unusable, so clients or members may fail to connect. See its ServicesReady condition.
           runbook_url: docs/runbooks/service-unavailable.md
       - alert: CCFCertificatesExpiring
-        expr: ccf_network_condition{condition="CertificatesExpiring", status="true"} == 1
+        expr: ccf_network_condition{condition="CertificatesExpiring", status="true", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Certificates of network {{ $labels.namespace }}/{{ $labels.network }} expire soon or have expired.
           runbook_url: docs/runbooks/certificates-expiring.md
       - alert: CCFVolumeFilling
-        expr: ccf_network_condition{condition="VolumeFilling", status="true"} == 1
+        expr: ccf_network_condition{condition="VolumeFilling", status="true", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space. Its CCF node exits when the volume is full.
           runbook_url: docs/runbooks/volume-filling.md
       - alert: CCFLedgerDamaged
-        expr: ccf_network_condition{condition="LedgersIntact", status="false"} == 1
+        expr: ccf_network_condition{condition="LedgersIntact", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} holds a damaged ledger.
           runbook_url: docs/runbooks/ledger-damaged.md
       - alert: CCFLedgerNotSynced
-        expr: ccf_network_durability{reason="SyncFailing"} == 1 or ccf_network_durability{reason="Unsupported"} == 1
+        expr: ccf_network_durability{reason="SyncFailing", network!~"ccf-drill-[0-9a-f]{8}"} == 1 or ccf_network_durability{reason="Unsupported", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A node of network {{ $labels.namespace }}/{{ $labels.network }} does not sync its ledger as the spec requests.
           runbook_url: docs/runbooks/ledger-not-synced.md
       - alert: CCFDiskSlow
-        expr: ccf_network_durability{reason="SlowDisk"} == 1
+        expr: ccf_network_durability{reason="SlowDisk", network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Synchronous writes of network {{ $labels.namespace }}/{{ $labels.network }} are slow enough to cause elections.
           runbook_url: docs/runbooks/ledger-not-synced.md
+      - alert: CCFDrillLeftBehind
+        # Unlike `for: 1d`, the offset does not start again when the operator restarts.
+        expr: >-
+          count by (namespace, network) (ccf_network_nodes_wanted{network=~"ccf-drill-[0-9a-f]{8}"})
+          and on (namespace, network) count_over_time(ccf_network_nodes_wanted[1h] offset 1d)
+        labels: {severity: warning}
+        annotations:
+          summary: "Network {{ $labels.namespace }}/{{ $labels.network }} of a drill has existed for a day. To delete it, run: kubectl ccf drill --clean-up -n {{ $labels.namespace }}"
+          runbook_url: docs/runbooks/drill-left-behind.md
   - name: ccf-operator
     rules:
       - alert: CCFOperatorAbsent
@@ -116,7 +150,7 @@ groups:
   - name: ccf-backups
     rules:
       - alert: CCFBackupFailing
-        expr: ccf_backup_schedule_failing == 1 and on (namespace, schedule) ccf_backup_schedule_suspended == 0
+        expr: ccf_backup_schedule_failing{network!~"ccf-drill-[0-9a-f]{8}"} == 1 and on (namespace, schedule) ccf_backup_schedule_suspended == 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -124,21 +158,21 @@ groups:
           runbook_url: docs/runbooks/backup-failing.md
       - alert: CCFBackupOverdue
         # The operator computes the deadline from the schedule's own times. A suspended schedule has no deadline.
-        expr: ccf_backup_schedule_deadline_timestamp_seconds < time()
+        expr: ccf_backup_schedule_deadline_timestamp_seconds{network!~"ccf-drill-[0-9a-f]{8}"} < time()
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A backup of network {{ $labels.network }} is overdue. Schedule {{ $labels.namespace }}/{{ $labels.schedule }} has had no successful backup since one was due.
           runbook_url: docs/runbooks/backup-overdue.md
       - alert: CCFArchiveLagging
-        expr: ccf_archive_lag_seconds > 120
+        expr: ccf_archive_lag_seconds{network!~"ccf-drill-[0-9a-f]{8}"} > 120
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Archive {{ $labels.namespace }}/{{ $labels.archive }} of network {{ $labels.network }} is more than two minutes behind on this site.
           runbook_url: docs/runbooks/archive-and-failover.md
       - alert: CCFArchiveFailing
-        expr: ccf_archive_failing == 1
+        expr: ccf_archive_failing{network!~"ccf-drill-[0-9a-f]{8}"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:

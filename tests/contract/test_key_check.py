@@ -1,4 +1,4 @@
-"""Tests `keys check` against a running node."""
+"""Tests `keys check` against a running node. Set CCF_EXECUTABLE to use a real one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ import pytest
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.commands import keys
 from ccf_operator.cli.errors import Exit
-from contract.services import open_service
+from contract.real_nodes import EXECUTABLE, RealSandbox
+from contract.sandbox import Sandbox
 from contract.url_members import Members, save
 from members import generate_member
 
@@ -28,8 +29,18 @@ def bob():
 
 
 @pytest.fixture
+async def sandbox(tmp_path):
+    sandbox = (RealSandbox if EXECUTABLE else Sandbox)(tmp_path)
+    yield sandbox
+    await sandbox.close()
+
+
+@pytest.fixture
 async def node(sandbox):
-    return await open_service(sandbox, 1)
+    node = await sandbox.start()
+    await sandbox.activate(node)
+    await sandbox.open(node)
+    return node
 
 
 @pytest.fixture

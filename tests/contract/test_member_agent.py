@@ -255,6 +255,7 @@ async def test_self_test_reports_membership_and_key_problems(sandbox):
         running = await in_process(agent)
         await poll_until(running, lambda status: status["selfTestedAt"])
         assert running.report.needs_member == bool(running.report.problems)
+        assert running.report.ready_shares == (name == "right")
         return list(running.report.problems)
 
     other_key = sandbox.root / "other.pem"

@@ -27,6 +27,7 @@ from ccf_operator.domain.archive.health import measure_archive
 from ccf_operator.domain.backups.schedule_metrics import measure_schedule
 from ccf_operator.domain.backups.schedules import decide_schedule
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation.conditions import CONDITIONS, ConditionType
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.kube.gateway import Gateway
 from debian import unpacked
@@ -35,6 +36,7 @@ from integration.conftest import CHART
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import operator
+from pages import ROOT
 from unit.domain.archive.given_archive import status_after
 from unit.domain.backups.given_schedule import backup, failed, hour, view
 from unit.simulation import scenarios
@@ -66,6 +68,7 @@ CAUSES = {
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """A series and its value in each minute, for alerts that no recovery triggers. Faults last from minute 10 to 100."""
+DRILL = "ccf-drill-0123abcd"
 PANELS_OF_A_RECOVERY = {"Step", "Time waiting for members", "Candidates"}
 PANELS_OF_THE_OPERATOR = {
     "Leader",
@@ -92,15 +95,25 @@ def measure_backups(metrics):
     metrics.archives.store("prod", "bank", "3", "bank", measure_archive(status_after()))
 
 
+def measure_unrecoverable(history, reason):
+    """Return the samples of a network as if its Recoverable condition were False for this reason."""
+    status = history.status.model_copy(deep=True)
+    [condition] = [condition for condition in status.conditions if condition.type == ConditionType.RECOVERABLE]
+    condition.status = "False"
+    condition.reason = reason
+    return list(measure(ReadOnlyContext(history.observe(), status)))
+
+
 def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() -> None:
     history, metrics = scenarios.opened(), Metrics()
     history.status = with_disk_usage_and_expiry(history.status, history.now)
     history.settle()
-    metrics.network_measured("1", "prod", "bank", measure(ReadOnlyContext(history.observe(), history.status)))
+    metrics.network_measured("1", "prod", "bank", measure_unrecoverable(history, "MembersCannotOpen"))
     measure_backups(metrics)
     exported = [sample for family in metrics.registry.collect() for sample in family.samples]
     for rule in (rule for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]):
-        selectors = re.findall(r"(\w*_\w+)\b(?![(=])(?:\{(.*?)\})?", rule["expr"])
+        equalities = re.sub(r'\w+(?:!=|!~|=~)".*?"', "", rule["expr"])
+        selectors = re.findall(r"(\w*_\w+)\b(?![(=])(?:\{(.*?)\})?", equalities)
         assert selectors, rule["alert"]
         known = {"namespace", "pod"}  # Prometheus adds these labels of the scrape target
         for metric, matchers in selectors:
@@ -210,8 +223,63 @@ def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Pa
     check_alerts(programs, tmp_path, cases)
 
 
-def check_alerts(programs, tmp_path, cases, rules=ALERTS):
-    test = {"rule_files": [str(rules)], "evaluation_interval": "1m", "tests": cases}
+def network_case(series, *expected, network="bank", minutes=70):
+    """Return a promtool test in which each of a network's series has a constant value."""
+    labels = BANK.replace("bank", network)
+    inputs = [
+        {"series": name.replace("{", f"{{{labels},"), "values": f"{value}x{minutes}"} for name, value in series.items()
+    ]
+    inputs.append({"series": LEADS, "values": f"1x{minutes}"})
+    return {"interval": "1m", "input_series": inputs, "promql_expr_test": list(expected)}
+
+
+def test_each_cause_of_an_unrecoverable_network_has_one_alert_and_a_runbook(programs, tmp_path):
+    [meaning] = [meaning for meaning in CONDITIONS if meaning.type is ConditionType.RECOVERABLE]
+    reasons = set(re.findall(r"`(\w+)`", meaning.reasons)) - {"VolumesPresent", "VolumesDieWithClaims"}
+    rows = re.findall(r"(?m)^\| (.+) \| `(CCF\w+)`", (ROOT / "docs/operate/monitor.md").read_text())
+    alerts = {reason: alert for names, alert in rows for reason in re.findall(r"\w+", names)}
+    assert alerts.keys() == reasons
+    runbook = (ROOT / "docs/runbooks/volumes-at-risk.md").read_text()
+    assert [reason for reason in reasons if f"`{reason}`" not in runbook] == []
+
+    implied = {
+        "LedgersDamaged": {'ccf_network_condition{condition="LedgersIntact",status="false"}': 1},
+        "NotOpenYet": {'ccf_network_required_action{actor="Members"}': 1},
+    }
+    blocked = {'ccf_network_phase{phase="Blocked"}': 1}
+    history = scenarios.opened()
+    cases = []
+    for reason, alert in (alerts | {"UndocumentedReason": "CCFNetworkUnrecoverable"}).items():
+        [sample] = [sample for sample in measure_unrecoverable(history, reason) if sample.labels == {"reason": reason}]
+        cause = {f'{sample.metric}{{reason="{reason}"}}': sample.value}
+        cases.append(network_case(cause | implied.get(reason, {}), firing(70, alert)))
+        cases.append(network_case(cause | blocked, firing(70, "CCFNetworkBlocked")))
+        if alert == "CCFRecoveryAtRisk":
+            for nodes, expected in ((3, "CCFNoLossTolerated"), (1, alert)):
+                no_margin = {"ccf_network_tolerated_volume_losses{}": 0, "ccf_network_nodes_wanted{}": nodes}
+                cases.append(network_case(cause | no_margin, firing(10), firing(70, expected)))
+    check_alerts(programs, tmp_path, cases, every="10m")
+
+
+def test_only_a_drill_network_is_reported_after_a_day_even_if_the_operator_restarted(programs, tmp_path):
+    series = {"ccf_network_nodes_wanted{}": 3, 'ccf_network_quorum{verdict="Lost"}': 1}
+    drill = network_case(
+        series, firing(1439), firing(1445, "CCFDrillLeftBehind"), firing(1460), network=DRILL, minutes=1460
+    )
+    drill["input_series"][0]["values"] = "3x700 stale _x20 3x728 stale"
+    similar = network_case(series, firing(1445, "CCFQuorumLost"), network=f"{DRILL}0", minutes=1445)
+    check_alerts(programs, tmp_path, [drill, similar], every="5m")
+
+
+def with_drill(case):
+    """Add the network of a drill with the same faults as `bank`. Any alert for it would change the expected counts."""
+    inputs = case["input_series"]
+    copies = [row | {"series": row["series"].replace("bank", DRILL)} for row in inputs if BANK in row["series"]]
+    return case | {"input_series": [*inputs, *copies]}
+
+
+def check_alerts(programs, tmp_path, cases, rules=ALERTS, every="1m"):
+    test = {"rule_files": [str(rules)], "evaluation_interval": every, "tests": [with_drill(case) for case in cases]}
     (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(test))
     done = subprocess.run(
         [programs / "promtool", "test", "rules", tmp_path / "alerts.yaml"], capture_output=True, text=True
@@ -251,7 +319,7 @@ def test_alerts_fire_for_failing_and_overdue_backups(programs, tmp_path):
         schedule_case([], {12: [failing], 16: [failing]}, schedule="0 25 * * *"),
         schedule_case([], {12: [failing]}, network_exists=False),
     ]
-    check_alerts(programs, tmp_path, cases)
+    check_alerts(programs, tmp_path, cases, every="5m")
 
 
 def test_alerts_fire_and_resolve_for_a_lagging_and_failing_archive(programs, tmp_path):
@@ -300,6 +368,37 @@ def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(program
     failing = {series: values for _, series, values in causes[:3]}
     for other in (f'job="{job}",namespace="other"', 'job="other",namespace="members"'):
         cases.append(agent_case(other, failing, firing(35, "CCFAgentDown")))
+    check_alerts(programs, tmp_path, cases, rules)
+
+
+def consortium_case(agents, *alerts):
+    """Return a promtool test with a threshold of 2. Each agent is a member's name, which may be followed by a fault."""
+    series = {}
+    for index, agent in enumerate(agents):
+        member, _, fault = agent.partition(" ")
+        labels = f'instance="{index}",consortium="{"shop" if fault == "elsewhere" else "bank"}"'
+        shares = {"unready": "0x30", "down": "1x5 stale", "repaired": "0x25 1x5"}.get(fault, "1x30")
+        series[f'ccf_member_agent_ready_shares{{{labels},member_id="{member}"}}'] = shares
+        series[f"ccf_member_agent_recovery_threshold{{{labels}}}"] = "2x30"
+        witnessed = "0x30" if fault == "stale" else "0+60x30"
+        series[f"ccf_member_agent_last_witness_timestamp_seconds{{{labels}}}"] = witnessed
+    inputs = [{"series": name, "values": values} for name, values in series.items()]
+    return {"interval": "1m", "input_series": inputs, "promql_expr_test": [firing(10), firing(30, *alerts)]}
+
+
+def test_optional_alert_counts_each_ready_member_once_against_the_threshold(programs, helm, tmp_path):
+    values = {"metrics.prometheusRule.enabled": True, "metrics.prometheusRule.consortiumSelector": 'consortium="bank"'}
+    _, group = render(helm, values)["PrometheusRule"]["spec"]["groups"]
+    rules = tmp_path / "rules.yaml"
+    rules.write_text(yaml.safe_dump({"groups": [group]}))
+    too_few = "CCFTooFewAgentsReady"
+    cases = [
+        consortium_case(["alice", "bob", "carol down"]),
+        consortium_case(["alice", "alice unready", "bob repaired"]),
+        consortium_case([], too_few),
+        consortium_case(["alice", "alice"], too_few),
+        *(consortium_case(["alice", f"bob {fault}"], too_few) for fault in ("unready", "down", "stale", "elsewhere")),
+    ]
     check_alerts(programs, tmp_path, cases, rules)
 
 

@@ -41,6 +41,12 @@ metadata:
   labels: {{- toYaml $labels | nindent 4 }}
 {{- $selector := printf "job=%q,namespace=%q" (include "ccf-member-agent.serviceName" .) .Release.Namespace }}
 {{- $alerts := .Files.Get "alerts.yaml" | replace "job=\"ccf-member-agent\"" $selector }}
+{{- with $metrics.prometheusRule.consortiumSelector }}
+{{- /* The labels distinguish the alerts of several networks. */}}
+{{- $origin := printf "job: %q, namespace: %q" (include "ccf-member-agent.serviceName" $) $.Release.Namespace }}
+{{- $shared := $.Files.Get "consortium-alerts.yaml" | replace "job=\"ccf-member-agent\"" . | replace "job: ccf-member-agent" $origin }}
+{{- $alerts = dict "groups" (concat (fromYaml $alerts).groups (fromYaml $shared).groups) | toYaml }}
+{{- end }}
 {{- with $metrics.prometheusRule.runbookBaseUrl }}
 {{- $alerts = replace "docs/runbooks" (trimSuffix "/" .) $alerts }}
 {{- end }}

@@ -58,6 +58,10 @@ class _Metrics:
             report.witnessed_at,
         )
         yield _gauge("witnessed_seqno", "The seqno of the last witnessed transaction.", tx_id.seqno if tx_id else 0)
+        shares = {report.member or "": report.ready_shares}
+        yield _flags("ready_shares", "Shares that the agent would add to a recovery.", "member_id", shares)
+        if (governance := report.witnessed.governance) is not None:
+            yield _gauge("recovery_threshold", "Shares that a recovery needs.", governance.recovery_threshold)
         signed = CounterMetricFamily(f"{_PREFIX}signed", "Messages that this process signed.", labels=["message"])
         for message in SIGNED_TYPES:
             signed.add_metric([message], report.signed.get(message, 0))
@@ -68,7 +72,7 @@ def _gauge(name: str, description: str, value: float) -> Metric:
     return GaugeMetricFamily(_PREFIX + name, description, value=value)
 
 
-def _flags(name: str, description: str, label: str, values: dict[Any, bool]) -> Metric:
+def _flags(name: str, description: str, label: str, values: dict[Any, int]) -> Metric:
     gauge = GaugeMetricFamily(_PREFIX + name, description, labels=[label])
     for key, value in values.items():
         gauge.add_metric([key], value)

@@ -78,6 +78,16 @@ class Report:
     def needs_member(self) -> bool:
         return bool(self.problems) or self.refusal is not None
 
+    @property
+    def ready_shares(self) -> int:
+        """How many shares the agent would add to a recovery. An Owner's share meets the threshold alone."""
+        governance = self.witnessed.governance
+        is_able = self.mode is Mode.ACT and self.self_tested_at and not self.needs_member
+        if not is_able or governance is None or self.member not in governance.share_holders:
+            return 0
+        owners = [member.member_id for member in governance.members if member.recovery_role == "Owner"]
+        return governance.recovery_threshold if self.member in owners else 1
+
     def document(self) -> dict[str, Any]:
         """Return the body of `/status`."""
         shown = self.refusal or self.decision

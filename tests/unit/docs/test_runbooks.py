@@ -22,7 +22,8 @@ FIRST_SCREEN = 24
 
 def alerts_of(chart: str) -> dict[str, str]:
     """Return the path of each alert's runbook."""
-    groups = yaml.safe_load((ROOT / "charts" / chart / "alerts.yaml").read_text())["groups"]
+    files = (ROOT / "charts" / chart).glob("*alerts.yaml")
+    groups = [group for file in files for group in yaml.safe_load(file.read_text())["groups"]]
     return {rule["alert"]: rule["annotations"]["runbook_url"] for group in groups for rule in group["rules"]}
 
 

@@ -27,6 +27,7 @@ METRICS: Mapping[str, str] = {
     "ccf_network_phase": "Phase of the network. The sample for the current phase is 1",
     "ccf_network_quorum": "The operator's verdict on the quorum. The sample for the current verdict is 1",
     "ccf_network_condition": "Conditions of the network. The sample for the current status of each condition is 1",
+    "ccf_network_unrecoverable": "1, with the label reason, while the Recoverable condition is False. Otherwise absent",
     "ccf_network_required_action": "Whether the network waits for an action. The sample for the actor who must act "
     "is 1",
     "ccf_network_nodes_wanted": "Number of nodes in spec.nodes",
@@ -82,6 +83,8 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
             yield _state(
                 "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
             )
+        if condition.type == ConditionType.RECOVERABLE and condition.status == "False":
+            yield _state("ccf_network_unrecoverable", 1, reason=condition.reason)
         if condition.type == ConditionType.DURABLE:
             yield from (
                 _state("ccf_network_durability", condition.reason == it, reason=it.value) for it in DurabilityReason

@@ -40,6 +40,7 @@ class Runbook(StrEnum):
     BACKUP_FAILING = "backup-failing.md"
     BACKUP_OVERDUE = "backup-overdue.md"
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
+    DRILL_LEFT_BEHIND = "drill-left-behind.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
     PODS_UNPROTECTED = "pods-unprotected.md"

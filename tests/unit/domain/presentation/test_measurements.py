@@ -66,6 +66,7 @@ def test_measured_metrics_match_the_declared_metrics() -> None:
     assert 'ccf_network_approval_timestamp_seconds{by="Decision"}' in metric_values(world)
     measured = {name.partition("{")[0] for name in running | set(metric_values(world))}
     expected = {name for name in METRICS if not name.startswith("ccf_volume_")}  # no volume was scrubbed
+    expected.remove("ccf_network_unrecoverable")  # the network stayed recoverable
     assert measured == expected - {"ccf_network_certificate_expiry_timestamp_seconds"}, "its certificates are not real"
 
 

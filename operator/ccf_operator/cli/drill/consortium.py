@@ -47,7 +47,8 @@ class Consortium:
 
     async def commit(self, session: Session) -> None:
         """Commit a proposal and a ballot, and close the ledger file. Raises Failure."""
-        actions = [gov_api.set_member_data(self.member.member_id, len(self.committed)), gov_api.trigger_ledger_chunk()]
+        data = {"transactions": len(self.committed)}
+        actions = [gov_api.set_member_data(self.member.member_id, data), gov_api.trigger_ledger_chunk()]
         identity = Identity(session.expected.certificate, session.expected.key)
         for sent in await self._send(session, proposal_messages.propose_actions(session, actions)):
             assert sent.answer.transaction_id is not None

@@ -171,7 +171,7 @@ class Exercises:
                 return await attempt()
             except (Failure, KubectlFailed) as error:
                 failure = error if isinstance(error, Failure) else cluster_failure(error)
-            if not isinstance(failure, verdicts.Stalled):
+            if failure.code is not Exit.REFUSED:
                 moved = clock()
             if failure.code is Exit.CHECK_FAILED or clock() - moved > STALLED_SECONDS:
                 raise Failure(Exit.CHECK_FAILED, failure.why, failure.fix)

@@ -1,7 +1,7 @@
 """Decides from a status whether a step of a drill is complete.
 
-A step that is not complete raises Failure with its current cause. The drill retries it until its timeout, unless the
-code is CHECK_FAILED, or the failure is `Stalled` for some time.
+A step that is not complete raises Failure with its current cause. The code says for how long the drill retries:
+CHECK_FAILED is final, REFUSED probably needs a person and gets a short time, and any other gets the whole timeout.
 """
 
 from __future__ import annotations
@@ -25,10 +25,6 @@ _STORAGE = "Check the location and its credentials. If they allow only certain p
 _SLOW = "Check that the operator is running. If the cluster is only slow, raise --timeout."
 
 
-class Stalled(Failure):
-    """Reports a cause that is unlikely to go away without a person."""
-
-
 def network_problem(status: NetworkStatus) -> Failure:
     """Return why a network is not where the drill wants it."""
     causes = [obstacle.message for obstacle in status.obstacles[:1]]
@@ -39,7 +35,7 @@ def network_problem(status: NetworkStatus) -> Failure:
     # An autoscaler or a storage driver can take minutes.
     may_pass = any(found.source in (ObstacleSource.SCHEDULER, ObstacleSource.STORAGE) for found in status.obstacles)
     fix = _IMAGE if status.reason == Reason.NOTHING_RECOVERED else status.next_step if needs_person else _SLOW
-    return (Stalled if needs_person and not may_pass else Failure)(Exit.NOT_NOW, why, fix)
+    return Failure(Exit.REFUSED if needs_person and not may_pass else Exit.NOT_NOW, why, fix)
 
 
 def require_backup(status: CCFBackupStatus) -> None:
@@ -47,7 +43,7 @@ def require_backup(status: CCFBackupStatus) -> None:
     if (verified := status.condition(BackupCondition.VERIFIED)) is not None and verified.status == "True":
         return
     if status.last_failure is not None and status.completed_at is None:
-        raise Stalled(Exit.NOT_NOW, f"{status.last_failure.reason}: {status.last_failure.message}", _STORAGE)
+        raise Failure(Exit.REFUSED, f"{status.last_failure.reason}: {status.last_failure.message}", _STORAGE)
     raise _storage_problem(status)
 
 
@@ -60,7 +56,7 @@ def require_archived(status: CCFArchiveStatus, last: TxID) -> None:
 def _storage_problem(status: CCFBackupStatus | CCFArchiveStatus) -> Failure:
     for condition in status.conditions:
         if condition.type == HealthCondition.STALLED:
-            return Stalled(Exit.NOT_NOW, f"{condition.reason}: {condition.message}", _STORAGE)
+            return Failure(Exit.REFUSED, f"{condition.reason}: {condition.message}", _STORAGE)
     return Failure(Exit.NOT_NOW, next((found.message for found in status.conditions), "Nothing is stored yet."), _SLOW)
 
 

@@ -6728,6 +6728,9 @@ spec:
                   message:
                     description: Human-readable cause of a failure.
                     type: string
+                  state:
+                    description: Internal.
+                    type: string
               initialRestore:
                 description: Internal.
                 type: string

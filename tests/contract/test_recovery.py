@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
+from ccf_operator.api.node_status import Command
+from ccf_operator.ccf import node_client
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceError
+from ccf_operator.render.ccf_config import config_json
 from contract.sandbox import RunningNode, Sandbox, until
 from sample_app import install_journal
 from simulator.exits import ABORT
 from simulator.faults import Faults
 from simulator.versions import Build
+from unit.render.orders import order_of
 
 pytestmark = pytest.mark.extended
 
@@ -278,3 +283,29 @@ async def elected(nodes: Sequence[RunningNode]) -> RunningNode:
 
     await until(agreed)
     return found[0]
+
+
+async def test_candidate_of_a_drill_answers_the_operator_and_nobody_else(sandbox: Sandbox) -> None:
+    old, previous = await lost_service(sandbox)
+    drill = {"source": {"volumeSnapshot": {"name": "monday"}}}
+    order = order_of(Command.RECOVER, restoreDrill=drill, extraInterfaces=[{"name": "primary", "port": 9000}])
+    host = sandbox.new_host()
+    interfaces = json.loads(config_json(order))["network"]["rpc_interfaces"]
+    for interface in interfaces.values():
+        interface["bind_address"] = interface["published_address"] = interface["bind_address"].replace("0.0.0.0", host)
+    node = await sandbox.recover("r0", previous, ledger=old.ledger, network={"rpc_interfaces": interfaces})
+    await until(lambda: answers(node, "/node/service/previous_identity", 200))
+    await until(lambda: answers(node, "/node/ready/gov", 204))
+    port = int(node.node.address("operator").rpartition(":")[2])
+    seen = await node_client.ask(host, port, expected_node_id=None, timeout=30, with_platform=True)
+    assert (seen.problem, seen.network.recovery_count) == ("", 1)
+    closed = (
+        "/gov/members/proposals:create",
+        "/gov/members/proposals/a/ballots/b:submit",
+        "/gov/recovery/members/a:recover",
+        "/node/join",
+    )
+    for name in interfaces:
+        for path in closed:
+            answer = await node.ask(f"{path}?api-version=2024-07-01", interface=name, method="POST", content=b"")
+            assert answer.status_code == 503, (name, path)

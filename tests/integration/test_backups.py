@@ -11,6 +11,7 @@ import pytest
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from integration.backups import CHUNKS_OF_10, unlabel_volumes
+from integration.gitops_replay import flux_apply, resource, showing
 from integration.objects import until
 from integration.operator_member import SECRET, usable
 from integration.orphaned_volumes import adoptable_volumes
@@ -176,6 +177,46 @@ async def test_restore_is_refused_while_the_original_service_runs(world: World) 
 
     await until("that it is refused", refused)
     assert "orphanedVolumes" not in (await world.api.get(f"{networks}/twin"))["status"]
+
+
+@pytest.mark.extended
+async def test_drill_recovers_a_backup_next_to_the_original_and_detects_damage(world: World) -> None:
+    await world.operator()
+    await world.open(1, snapshots=CHUNKS_OF_10)
+    for _ in range(12):
+        await world.write()
+    made = await verified(world, await backup(world, "first"))
+    marker = {"source": {**KEPT, "prefix": f"{world.namespace}/{NETWORK}"}}
+    store = world.kubelet.volume("kept") / world.namespace / NETWORK
+
+    async def apply(name: str, **changes: Any) -> str:
+        manifest = resource(labels.KIND, name, **world.watch.versions[-1]["spec"] | changes)
+        return str((await flux_apply(world, manifest)).stderr)
+
+    async def drill(name: str) -> Raw:
+        await apply(name, restoreDrill=marker)
+        return (await showing(world, f"{labels.PLURAL}/{name}", "DrillFinished"))["restoreDrill"]
+
+    async def has_stopped() -> bool:
+        pods = await world.api.get(f"/api/v1/namespaces/{world.namespace}/pods")
+        return not any(pod["metadata"]["name"].startswith("intact") for pod in pods["items"])
+
+    stored = sorted(store.rglob("*"))
+    result = await drill("intact")
+    assert (result["result"], result.get("txID"), result["backup"]["name"]) == ("Recovered", made["txID"], "first")
+    await until("that the drill has no pods", has_stopped)
+    assert sorted(store.rglob("*")) == stored
+    assert "cannot be added" in await apply(NETWORK, restoreDrill=marker)
+    assert "cannot be added" in await apply("intact", restoreDrill=marker | {"backup": "first"})
+    assert "cannot be added" in await apply("intact")
+    assert "cannot be used with" in await apply("other", restoreDrill=marker, restore=marker)
+
+    for file in (store / "files").iterdir():
+        file.write_bytes(bytes(file.stat().st_size))
+    result = await drill("damaged")
+    assert result["result"] == "Failed"
+    assert "corrupted" in result["message"]
+    await world.assert_no_data_loss()
 
 
 @pytest.mark.extended

@@ -8,6 +8,7 @@ and share the parts that they do not change.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping
 from copy import deepcopy
 from functools import partial
@@ -53,9 +54,16 @@ _ONLY_WITH_CURRENT_NAMES = ("images", "unexpectedAnswers")
 In a status that has one of them, an old field is only a copy. It must not bring back a field that was removed.
 """
 
+_OF_A_DRILL = ("service", "volumes", "nodes", "attempt", "adopted", "configuration", "highWaterMark", "counters")
+"""The fields that a restore drill stores in `restoreDrill.state`. An earlier operator would continue the recovery."""
+
 
 def to_stored(status: Json) -> Json:
     """Return what the operator stores for a serialised status. `from_stored` reverses it."""
+    if "restoreDrill" in status:
+        state = json.dumps({name: status[name] for name in _OF_A_DRILL if name in status})
+        status = {name: value for name, value in status.items() if name not in _OF_A_DRILL}
+        status["restoreDrill"] = {**status["restoreDrill"], "state": state}
     return _update(_add_placeholders(with_deprecated_fields(status)), ("attempt",), _hide_surpassed)
 
 
@@ -66,7 +74,15 @@ def from_stored(stored: Json) -> Json:
     status = _update(status, ("attempt",), partial(_read_approved_loss, read_old=read_old))
     for path, names in (*_RENAMED.items(), *_NEVER_RELEASED.items()):
         status = _update(status, path, partial(_read_names, names=names, read_old=read_old))
-    return with_actual_candidates(_update(status, ("nodes",), _read_stop_reason))
+    return _read_drill(with_actual_candidates(_update(status, ("nodes",), _read_stop_reason)))
+
+
+def _read_drill(status: Json) -> Json:
+    try:
+        drill = dict(status["restoreDrill"])
+        return {**status, **json.loads(drill.pop("state")), "restoreDrill": drill}
+    except (KeyError, TypeError, ValueError):  # An unreadable state counts as a lost status.
+        return status
 
 
 def needs_rewrite(stored: Json) -> bool:

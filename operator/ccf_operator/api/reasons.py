@@ -18,6 +18,7 @@ class Reason(StrEnum):
     PROBING_IMAGE = "ProbingImage"
     IMAGE_REFUSED = "ImageRefused"
     RESTORING = "Restoring"
+    DRILL_FINISHED = "DrillFinished"
     AWAITING_ARCHIVE = "AwaitingArchive"
     FOLLOWING = "Following"
     NOT_FOLLOWING = "NotFollowing"

@@ -42,6 +42,9 @@ class RestoreDrillStatus(StatusModel):
     )
     backup: RestoredBackup | None = Field(default=None, description="The backup that was restored.")
     message: str = Field(default="", description="Human-readable cause of a failure.")
+    state: Internal[str | None] = Field(
+        default=None, description="The status fields that describe the copy, as JSON that earlier releases ignore."
+    )
 
 
 class SearchResult(OpenEnum):

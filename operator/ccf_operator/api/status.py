@@ -30,7 +30,14 @@ from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.placement_status import PlacementStatus
 from ccf_operator.api.required_action import RequiredAction
-from ccf_operator.api.restore_status import Adopted, BackupSearch, OrphanedVolumes, Outdated, RestoreDrillStatus
+from ccf_operator.api.restore_status import (
+    Adopted,
+    BackupSearch,
+    DrillResult,
+    OrphanedVolumes,
+    Outdated,
+    RestoreDrillStatus,
+)
 from ccf_operator.api.rollout_status import CurrentRevision, Fallback, RolloutStatus
 from ccf_operator.api.service_status import (
     Configuration,
@@ -399,6 +406,11 @@ class NetworkStatus(StatusModel):
     def needs_services(self) -> bool:
         """Whether the Services should exist. A standby has them in advance, because a load balancer takes minutes."""
         return bool(self.nodes) or self.is_standby
+
+    @property
+    def is_drill_finished(self) -> bool:
+        """Whether the network is a restore drill that has its result."""
+        return self.restore_drill is not None and self.restore_drill.result is not DrillResult.RUNNING
 
     @property
     def is_standby(self) -> bool:

@@ -26,6 +26,7 @@ from ccf_operator.backup.archive.archiving import Archiver
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.following import Follower
 from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.records import ArchiveDamaged
 from ccf_operator.backup.archive.restoring import restore_archive
 from ccf_operator.backup.archive.serving import read_quorum_age
 from ccf_operator.backup.archive.shipping import hand_over
@@ -141,7 +142,8 @@ def _restore(options: argparse.Namespace) -> tuple[bool, str]:
         return (restore_archive if order.archive else restore)(options.volume, order, open_at(order.location), say)
 
     report = _run(options, restore_order, work, _failed_restore)
-    limit = scan_report.MAX_RESTORE_TEXT if report == ScanReport(problems=report.problems) else scan_report.MAX_TEXT
+    has_only_problems = report == ScanReport(problems=report.problems, unrestorable=report.unrestorable)
+    limit = scan_report.MAX_RESTORE_TEXT if has_only_problems else scan_report.MAX_TEXT
     return report.annotation is None, scan_report.dump_report(report, limit)
 
 
@@ -243,7 +245,8 @@ def _failure(error: Exception) -> Failure | None:
 
 def _failed_restore(error: Exception) -> ScanReport:
     failure = error.failure if isinstance(error, StoreFailed) else None
-    return ScanReport(problems=(": ".join(filter(None, (failure, _error_text(error)))),))
+    unrestorable = isinstance(error, NotRestored | Corrupted | BadManifest | ArchiveDamaged | FileNotFoundError)
+    return ScanReport(problems=(": ".join(filter(None, (failure, _error_text(error)))),), unrestorable=unrestorable)
 
 
 def _error_text(error: Exception) -> str:

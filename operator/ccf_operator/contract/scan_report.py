@@ -38,17 +38,20 @@ class ScanReport:
     """The result of scanning a volume.
 
     `annotation` is the annotation for the PVC, or None if no generation holds the ledger of a service that was opened.
-    `problems` has one sentence for each generation that was skipped.
+    `problems` has one sentence for each generation that was skipped. `unrestorable` means that a restore found the
+    backup damaged or missing.
     """
 
     annotation: VolumeAnnotation | None = None
     manifests: ManifestSummary = field(default_factory=ManifestSummary)
     problems: tuple[str, ...] = ()
+    unrestorable: bool = False
 
     def to_json(self) -> dict[str, Any]:
         """Return the complete report as a JSON object."""
         annotation = json.loads(write_annotation(self.annotation)) if self.annotation is not None else None
-        return {"annotation": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
+        found = {"annotation": annotation, "manifests": asdict(self.manifests), "problems": list(self.problems)}
+        return {**found, "unrestorable": True} if self.unrestorable else found
 
 
 def dump_report(report: ScanReport, max_text: int = MAX_TEXT) -> str:
@@ -75,6 +78,7 @@ def parse_report(text: str) -> ScanReport | None:
             annotation=read_annotation(json.dumps(annotation)),
             manifests=ManifestSummary(**manifests),
             problems=tuple(found["problems"]),
+            unrestorable=bool(found.get("unrestorable")),
         )
     except UNREADABLE:
         return None

@@ -13,11 +13,13 @@ from ccf_operator.domain.cluster.deletions import Deletion, find_deletion
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.requeue import BUSY, requeue_after
 from ccf_operator.domain.steps import (
     decisions,
+    drill,
     first_node,
     kubernetes_objects,
     nodes,
@@ -58,6 +60,8 @@ def decide(observation: Observation) -> Plan:
     if not observation.deleting:
         status_repair.repair_status(draft)
         standby.correct_role(draft)
+        if draft.spec.restore_drill is not None or draft.status.restore_drill is not None:
+            drill.reconcile_drill(draft)
         is_outdated = draft.status.outdated is not None
     if not is_outdated:
         # Every quorum verdict counts terminated nodes, so terminations are recorded first.
@@ -74,7 +78,11 @@ def decide(observation: Observation) -> Plan:
 
     # An administrator's decision can forbid the steps below, or answer the question about orphaned volumes.
     decisions.apply_decisions(draft)
-    decisions.scan_orphaned_volumes(draft)
+    if draft.status.restore_drill is None:
+        decisions.scan_orphaned_volumes(draft)
+    elif draft.status.is_drill_finished:
+        summary.write_summary(draft, Facts(draft, deletion))
+        return _finish(draft, deletion)
     if is_outdated:
         # Stop even if a decision has just replaced the status, because the records were not updated above.
         decisions.report_outdated_status(draft, deletion)

@@ -29,6 +29,8 @@ def mode_of(context: ReadOnlyContext) -> Mode | None:
     """
     if has_started_network(context.status):
         return None
+    if context.status.restore_drill is not None:
+        return Mode.RESTORE
     if context.status.is_standby:
         return Mode.STANDBY
     if orphaned_claims(context):

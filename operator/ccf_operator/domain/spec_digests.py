@@ -162,7 +162,8 @@ def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
 
 def _node_fields(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
     """Return the spec's non-default fields, except for `without` and the fields that affect no node."""
-    values = spec.model_dump(mode="json", exclude={*without, "deletion_protection", "standby"}, exclude_defaults=True)
+    excluded = {*without, "deletion_protection", "standby", "restore_drill"}
+    values = spec.model_dump(mode="json", exclude=excluded, exclude_defaults=True)
     storage = {name: value for name, value in values.get("storage", {}).items() if name != "durability"}
     if spec.durability is not Durability.NONE:  # None must have the digest that it had before the field existed.
         storage["durability"] = spec.durability.value

@@ -53,6 +53,8 @@ class NewerFormat(ValueError):
 VOLUME_LAYOUT = StoredFormat("volume layout", 1)
 """The directories and files of a volume. The manifest of each generation records the version."""
 PVC_ANNOTATION = StoredFormat("recovery annotation", 1)
+DRILL_ANNOTATION = '{"version":1000000,"restoreDrill":true}'
+"""The recovery annotation of a restore drill's PVC. Its version is reserved, so that no release can adopt the PVC."""
 ARCHIVE_MEMORY = StoredFormat("archive annotation", 1)
 STAGE_PLAN = StoredFormat("stage plan", 1)
 CHECKPOINT = StoredFormat("checkpoint", 4)

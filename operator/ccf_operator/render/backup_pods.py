@@ -31,6 +31,7 @@ from ccf_operator.domain.store_location import location
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.quantities import to_bytes
+from ccf_operator.model.stored_formats import DRILL_ANNOTATION
 from ccf_operator.render.backup_storage import STORE, identity_labels, service_account, store_volume
 from ccf_operator.render.claim import claim
 from ccf_operator.render.helper_pod_builder import (
@@ -297,10 +298,14 @@ def restored_claim(spec: CCFNetworkSpec, network: NetworkRef, volume: str) -> di
     """Return the PVC onto which a backup is restored.
 
     The PVC gets the network's label only after the restore is complete. Until then the operator does not treat it as
-    one of the network's volumes, so it never recovers from partial data.
+    one of the network's volumes, so it never recovers from partial data. A drill's PVC has the label at once, because
+    its annotation prevents any adoption.
     """
     manifest = claim(spec, network, volume, "")
     manifest["metadata"] |= {"labels": {labels.NAME: "ccf", labels.MANAGED_BY: labels.FIELD_MANAGER}, "annotations": {}}
+    if spec.restore_drill is not None:
+        manifest["metadata"]["labels"][labels.NETWORK] = network.name
+        manifest["metadata"]["annotations"][labels.VOLUME_ANNOTATION] = DRILL_ANNOTATION
     if spec.restore is not None and spec.restore.source.volume_snapshot is not None:
         manifest["spec"]["dataSource"] = data_source(spec.restore.source.volume_snapshot.name)
     return manifest

@@ -41,6 +41,12 @@ FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_R
 FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
 """The features of the operator interface. The operator triggers snapshots by time and to close a chunk for a backup."""
 
+DRILL_ENDPOINTS = (
+    "/node/(state|consensus|commit|version|ready/(app|gov)|quotes/self|service/previous_identity)",
+    "/node/network(/nodes|/removable_nodes)?",
+)
+"""What the operator reads. A restore drill serves nothing else, so it takes no votes, shares or joining nodes."""
+
 LARGEST_SNAPSHOT = "10GB"
 """The size limit for a snapshot that a backup (non-primary) node fetches from another node.
 
@@ -65,6 +71,9 @@ def config_json(order: NodeOrder) -> str:
     share_snapshots(configuration, order.version, order.peer_versions)
     interfaces = configuration["network"]["rpc_interfaces"]
     interfaces |= {one.name: _extra_interface(one, order.host) for one in order.spec.extra_interfaces}
+    if order.spec.restore_drill is not None:
+        for interface in interfaces.values():
+            interface["accepted_endpoints"] = list(DRILL_ENDPOINTS)
     own = interfaces["operator"]
     for feature in enabled_features(FOR_THE_OPERATOR, order.version, order.peer_versions):
         own.setdefault("enabled_operator_features", []).append(feature)

@@ -136,6 +136,7 @@ def test_commands_write_their_reports_to_the_termination_log(tmp_path: Path, emp
     assert restored.annotation is not None
     missing = dump_order(wanted("second", location))
     assert main(["restore", "--order", missing, "--volume", str(empty), *also]) == 1
+    assert parse_scan(log.read_text()).unrestorable
     assert "second" in log.read_text()
     assert "first" in log.read_text()
     assert parse_scan(log.read_text()).problems == wording

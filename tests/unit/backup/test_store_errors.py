@@ -126,4 +126,5 @@ def test_every_command_reports_the_cause(tmp_path, refusal, failure, starts_at):
     assert (copied.tx_id, copied.failure) == (None, failure)
     assert (verified.verified, verified.failure) == (None, failure)
     assert restored.annotation is None
+    assert not restored.unrestorable
     assert restored.problems[0].startswith(f"{failure}: ")

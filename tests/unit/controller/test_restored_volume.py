@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+from unittest.mock import AsyncMock
+
+import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.restore_status import RestoredBackup
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
+from ccf_operator.controller.execute.effect_checks import NotRenderable, check_no_second_service
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.effects import FillVolume, HideVolume, ShowVolume
+from ccf_operator.domain.restore.from_backup import LedgerOrigin
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
@@ -39,3 +45,17 @@ async def test_a_restored_snapshot_is_offered_with_its_name_and_time_and_can_be_
     assert await executor.execute((HideVolume("v", offered["uid"]),), {}, observed, observed.status) == []
     withdrawn = (server.find("persistentvolumeclaims", "v") or {})["metadata"]
     assert (labels.NETWORK in withdrawn["labels"], withdrawn["annotations"]) == (False, {})
+
+
+async def test_running_drill_does_not_block_a_restore_of_the_same_ledger() -> None:
+    observed = observation(status(), spec=spec(restore={"source": {"volumeSnapshot": {"name": "monday"}}}))
+
+    async def restore_next_to(**fields: object) -> None:
+        stored = to_stored({"service": {"publicKey": "key"}, **fields})
+        other = {"metadata": {"name": "other", "namespace": "default", "uid": "other"}, "spec": {}, "status": stored}
+        gateway = AsyncMock(list_networks=AsyncMock(return_value=[other]))
+        await check_no_second_service(gateway, (), observed, LedgerOrigin(set(), "key", None))
+
+    await restore_next_to(restoreDrill={"result": "Running"})
+    with pytest.raises(NotRenderable, match="still exists"):
+        await restore_next_to()

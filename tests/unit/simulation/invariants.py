@@ -249,7 +249,7 @@ class Invariants:
 
     def rule_2_running_pods_are_not_released(self, history: History, name: str, uid: str, known: NetworkStatus) -> None:
         pod = history.cluster.pods.get(name)
-        if pod is None or pod.uid != uid or history.deleting:
+        if pod is None or pod.uid != uid or history.deleting or known.is_drill_finished:
             return
         record = known.node(name)
         if record is not None and record.ended is not None and may_have_run_unseen(record.ended):

@@ -2057,6 +2057,27 @@ MUTATIONS = (
         lambda _context: None,
         _active_site("test_switchover_with_a_possible_loss_cannot_be_approved"),
     ),
+    Mutation(
+        37,
+        "CCF keeps running after the result of a drill",
+        "domain.steps.drill.termination_changes",
+        lambda _context: (),
+        UnitTest("simulation.test_restore_drill", "test_drill_recovers_and_stops"),
+    ),
+    Mutation(
+        37,
+        "a drill passes although CCF recovered less than the backup",
+        "domain.restore.drill.drill_failure",
+        lambda _context: None,
+        UnitTest("simulation.test_restore_drill", "test_shortened_ledger_fails"),
+    ),
+    Mutation(
+        37,
+        "a later network can adopt the volume of a drill",
+        "domain.cluster.newer_formats.newer_annotation",
+        lambda _claim: None,
+        UnitTest("simulation.test_restore_drill", "test_later_network_cannot_adopt_the_copy"),
+    ),
 )
 
 
@@ -2080,9 +2101,9 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
 
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
-    endpoints, zones and foreign nodes. Rules 33 to 36 need an archive.
+    endpoints, zones and foreign nodes. Rules 33 to 36 need an archive, and rule 37 needs a drill.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32, 33, 34, 35, 36} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32, 33, 34, 35, 36, 37} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

@@ -61,6 +61,9 @@ def expected_service(network: Network) -> Expected:
     Raises Failure (NOT_NOW) if that service does not exist yet.
     """
     status = network.status
+    if status.restore_drill is not None:
+        why = f"Network {network.name} is a restore drill. It admits no members or clients, and can never be opened."
+        raise Failure(Exit.USAGE, why, "Name the original network instead.")
     if (site := status.archive) is not None and site.role in (SiteRole.STANDBY, SiteRole.SUPERSEDED):
         why = f"This site does not run the service. The active site is {site.active_site or 'unknown'}."
         raise Failure(Exit.NOT_NOW, why, "Select the active site with --context.")

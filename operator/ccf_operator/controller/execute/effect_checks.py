@@ -84,14 +84,16 @@ async def check_no_second_service(
     """Raise NotRenderable if another CCFNetwork already continues the ledger that `origin` identifies.
 
     Two services must not continue the same ledger. Another network is checked only if it or this network has
-    `spec.restore`. If `namespaces` is empty, the check covers the whole cluster.
+    `spec.restore`. If `namespaces` is empty, the check covers the whole cluster. A restore drill continues no ledger.
     """
+    if observation.spec.restore_drill is not None:
+        return
     for namespace in namespaces or (None,):
         for raw in await gateway.list_networks(namespace):
             metadata = raw["metadata"]
             uid = str(metadata["uid"])
             restores = observation.spec.restore is not None or "restore" in raw["spec"]
-            if not restores or uid == observation.uid:
+            if not restores or uid == observation.uid or "restoreDrill" in (raw.get("status") or {}):
                 continue
             other = f"{metadata['namespace']}/{metadata['name']}"
             try:

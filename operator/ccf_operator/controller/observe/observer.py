@@ -81,6 +81,7 @@ from ccf_operator.domain.observation import (
 from ccf_operator.domain.obstacles.services import why_unusable
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.requeue import WAITING
+from ccf_operator.domain.restore.drill import with_drill
 from ccf_operator.domain.rollout.host_data import is_virtual
 from ccf_operator.domain.rollout.join_policy import join_policy_target
 from ccf_operator.domain.security_policy import needed_host_data, resolve_policy, with_host_data
@@ -232,7 +233,7 @@ class Observer:
         """
         network = network_ref(raw)
         requested, status = spec_of(raw), status_of(raw)
-        spec, policy = with_volume_user(requested, status), PolicyInputs()
+        spec, policy = with_volume_user(with_drill(requested, status), status), PolicyInputs()
         if not is_deleting(raw):
             spec, policy = await read_policies(self._reads, network, spec, status)
         pods, raw_claims, (config_maps, identity), decisions, inputs, operator_member = await asyncio.gather(
@@ -291,7 +292,7 @@ class Observer:
             name_taken=name_taken,
             decisions=decisions,
             schedules=schedules,
-            archive=archive,
+            archive=archive if spec.restore_drill is None else None,
             published=published,
             refusals=refusals,
             request_failures=request_failures or {},

@@ -14,7 +14,13 @@ from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import ClaimView, Observation, scanner_name
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
-from ccf_operator.model.stored_formats import ARCHIVE_MEMORY, PVC_ANNOTATION, VOLUME_LAYOUT, NewerFormat
+from ccf_operator.model.stored_formats import (
+    ARCHIVE_MEMORY,
+    DRILL_ANNOTATION,
+    PVC_ANNOTATION,
+    VOLUME_LAYOUT,
+    NewerFormat,
+)
 
 
 def newer_formats(context: ReadOnlyContext) -> dict[str, str]:
@@ -22,6 +28,7 @@ def newer_formats(context: ReadOnlyContext) -> dict[str, str]:
     return {
         name: message
         for name, claim in sorted(context.observation.claims.items())
+        if claim.annotations.get(VOLUME_ANNOTATION) != DRILL_ANNOTATION  # No upgrade would help.
         if claim.uid not in context.status.ignored and (message := newer_format(context, claim))
     }
 
@@ -44,6 +51,8 @@ def newer_annotation(claim: ClaimView) -> str | None:
 
 @lru_cache(maxsize=64)  # each reconcile checks each PVC several times
 def _check_annotation(ledger: str, archive: str) -> str | None:
+    if ledger == DRILL_ANNOTATION:
+        return "The volume is a copy that a restore drill made, and can never be adopted. Delete its PVC."
     try:
         PVC_ANNOTATION.check_json(ledger, f"the annotation {VOLUME_ANNOTATION}")
         ARCHIVE_MEMORY.check_json(archive, f"the annotation {ARCHIVE_ANNOTATION}")

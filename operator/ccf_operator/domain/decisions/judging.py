@@ -46,6 +46,8 @@ def is_answered(decision: DecisionView, record: DecisionRecord) -> bool:
 def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, DecisionRecord]:
     """Return the ruling on a decision, if there is anything to do, and the record of it."""
     try:
+        if context.status.restore_drill is not None:
+            raise RefusedDecision("This network is a restore drill, which accepts no decisions.")
         refuse_from_outdated_status(context.status, decision)
         state, (ruling, message) = DecisionState.APPLIED, _JUDGES[decision.spec.action](context, decision)
     except RefusedDecision as refused:

@@ -65,6 +65,7 @@ RULES = (
     _when(
         _always,
         Rule(Phase.DELETING, Reason.DELETED, lambda f: f.context.observation.deleting),
+        Rule(Phase.BLOCKED, Reason.DRILL_FINISHED, lambda f: f.status.is_drill_finished),
         Rule(Phase.BLOCKED, Reason.STATUS_OUTDATED, lambda f: f.is_status_outdated),
         Rule(Phase.BLOCKED, Reason.HANDED_OVER, lambda f: f.was_handed_over),
         Rule(Phase.BLOCKED, Reason.SUPERSEDED, lambda f: f.status.is_superseded),

@@ -78,6 +78,15 @@ def restoring(context: ReadOnlyContext) -> Message:
     return Message(progress).with_advice(for_person(ActionKind.FIX_INPUTS, step) if has_failed else None)
 
 
+def drill_finished(context: ReadOnlyContext) -> Message:
+    drill = context.status.restore_drill
+    assert drill is not None
+    result = drill.message or f"CCF recovered the public ledger up to TxID {drill.tx_id}."
+    objects = f"ccfnetwork/{context.name}", f"pvc/{names.restored_volume(context.name, context.uid)}"
+    step = Step("Delete the drill and its copy of the ledger:", commands_for(context).kubectl("delete", *objects))
+    return Message(f"The restore drill has ended. {result}").with_advice(for_person(ActionKind.RECREATE_NETWORK, step))
+
+
 def first_node_retried(first: NodeRecord) -> Message:
     message = Message(f"The first node, {first.name}, never started, so the operator replaces it.")
     step = Step("If the first node keeps failing, correct the spec or the objects that it refers to.")

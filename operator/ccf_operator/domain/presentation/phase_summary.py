@@ -114,6 +114,8 @@ def _describe_reason(state: PhaseState) -> Message:
             return creation_summary.inputs_missing(context.observation.inputs.problems)
         case Reason.RESTORING:
             return creation_summary.restoring(context)
+        case Reason.DRILL_FINISHED:
+            return creation_summary.drill_finished(context)
         case Reason.AWAITING_ARCHIVE | Reason.FOLLOWING | Reason.NOT_FOLLOWING | Reason.PROMOTING:
             return describe_standby(context, state.reason)
         case Reason.AWAITING_TAKEOVER:

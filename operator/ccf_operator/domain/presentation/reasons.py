@@ -509,6 +509,14 @@ MEANINGS: tuple[Meaning, ...] = (
         runbook=Runbook.NETWORK_BLOCKED,
     ),
     Meaning(
+        Reason.DRILL_FINISHED,
+        (Phase.BLOCKED,),
+        Health.PERSON,
+        "The network is a restore drill, and `status.restoreDrill` has its result. The operator stops all its pods.",
+        "Delete the CCFNetwork and its PVC.",
+        runbook=Runbook.NETWORK_BLOCKED,
+    ),
+    Meaning(
         Reason.CLAIMING_ARCHIVE,
         (Phase.RECOVERING,),
         Health.WORKS,

@@ -37,11 +37,11 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     elif mode_of(context) is Mode.RESTORE and all(one.is_finished for one in context.status.backup_searches or ()):
         pod, volume = _restorer(context.observation), names.restored_volume(context.name, context.uid)
         outdated = pod is not None and not is_for_current_spec(context.observation, pod.spec_digest)
-        report = _report(pod) if pod is not None and not outdated else None
+        report = restore_report(context.observation) if not outdated else None
         annotation = report.annotation if report is not None else None
         name = names.restorer(context.name, context.uid)
         wanted.append(WantedPod(name, FillVolume(volume), keep=annotation is not None, outdated=outdated))
-        if annotation is not None:
+        if annotation is not None and context.spec.restore_drill is None:
             with_digest = annotation.model_copy(update={"restore_digest": restore_digest(context.spec)})
             yield ShowVolume(volume, write_annotation(with_digest))
     yield from helper_pod_changes(context.observation, wanted, Kind.RESTORER)
@@ -50,12 +50,14 @@ def restore_changes(context: ReadOnlyContext) -> Iterator[Effect]:
 def describe_restore(observation: Observation) -> tuple[str, bool]:
     """Return a message about the progress of the restore, and whether the latest attempt failed."""
     pod = _restorer(observation)
-    is_superseded = names.restored_volume(observation.name, observation.uid) in observation.claims
+    is_labeled = names.restored_volume(observation.name, observation.uid) in observation.claims
+    is_superseded = is_labeled and observation.spec.restore_drill is None
     if is_superseded or (pod is not None and not is_for_current_spec(observation, pod.spec_digest)):
         return "The operator is starting the restore again, because spec.restore has changed.", False
     if pod is None:
         return "The operator is creating a volume to restore the backup to.", False
-    report, outcome = _report(pod), classify(Kind.RESTORER, pod, observation.now, observation.spec.recovery)
+    report = restore_report(observation)
+    outcome = classify(Kind.RESTORER, pod, observation.now, observation.spec.recovery)
     if report is not None and report.annotation is not None:
         return "The backup is restored to a volume and verified.", False
     if (ended := outcome.exit) is not None:
@@ -106,6 +108,7 @@ def _restorer(observation: Observation) -> PodView | None:
     return own_pod(observation, Kind.RESTORER, names.restorer(observation.name, observation.uid))
 
 
-def _report(pod: PodView) -> ScanReport | None:
-    ended = pod.scanner.terminated
+def restore_report(observation: Observation) -> ScanReport | None:
+    """Return the report of the restorer pod, once it has terminated."""
+    ended = pod.scanner.terminated if (pod := _restorer(observation)) is not None else None
     return parse_report(ended.message) if ended is not None else None

@@ -129,7 +129,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
         enter(attempt, AttemptState(AttemptPhase.RECOVERING))
         return
     attempt.timeline.recovered_at = attempt.timeline.recovered_at or draft.now
-    if not loss.proven:
+    if not loss.proven or draft.status.restore_drill is not None:  # A drill never has a winner.
         enter(attempt, AttemptState(AttemptPhase.RECOVERING, *doubt))
     elif (hold := hold_choice(draft)) is not None:
         enter(attempt, hold)

@@ -146,5 +146,5 @@ def _shared_objects(context: ReadOnlyContext) -> Iterator[Effect]:
     yield ApplyPrimaryService()
     yield wanted_network_policy(context.status.nodes)
     yield from budget_changes(context, evictable_nodes(context))
-    if context.status.service.certificate is not None:
+    if context.status.service.certificate is not None and context.status.restore_drill is None:
         yield ApplyIdentity(instead_of=context.observation.identity)

@@ -187,6 +187,8 @@ def cluster_failure(error: KubectlFailed) -> Failure:
         fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
     elif (advice := _admission_advice(output)) is not None:
         fix = advice
+    elif " is invalid: " in output or "strict decoding error" in output:
+        fix = "Correct the field that the error names."
     elif "Forbidden" in output or "forbidden" in output:
         fix = "Ask your cluster administrator for the RBAC permission that the error names."
     elif re.match("stat .*no such file|CreateFile |GetFileAttributesEx ", output):

@@ -134,8 +134,8 @@ async def drill(
         _print_list(out, f"Plan of {inventory.name} in namespace {kubectl.namespace}", [step.title for step in steps])
         _print_list(out, "Not tested", plan.untested)
         confirm("Continue?", "You declined, so nothing was changed.", skip_prompt=yes)
-    with cancelled_by_termination():
-        async with inventory.heartbeat():
+    try:
+        with cancelled_by_termination(), inventory.heartbeat():
             try:
                 for step in plan.steps:
                     if not await step.run(out):
@@ -144,18 +144,19 @@ async def drill(
             finally:
                 for step in last:
                     await step.run(out)
-                result = {
-                    "drill": inventory.name,
-                    "network": original and original.name,
-                    "namespace": kubectl.namespace,
-                    "passed": all(step.result is Result.PASS for step in steps),
-                    "steps": [step.document() for step in steps],
-                    "recovered": exercises and exercises.recovered,
-                    "untested": plan.untested,
-                    "remaining": remaining,
-                    "report": report,
-                }
-                _show_result(out, result, output)
+    finally:
+        result = {
+            "drill": inventory.name,
+            "network": original and original.name,
+            "namespace": kubectl.namespace,
+            "passed": all(step.result is Result.PASS for step in steps),
+            "steps": [step.document() for step in steps],
+            "recovered": exercises and exercises.recovered,
+            "untested": plan.untested,
+            "remaining": remaining,
+            "report": report,
+        }
+        _show_result(out, result, output)
     if failure := next((step.failure for step in steps if step.failure), None):
         raise failure
 
@@ -212,7 +213,9 @@ async def _plan(
     config_map = inventory.manifest("ConfigMap", inventory.name, data=constitution)
 
     async def check() -> str:
-        warning = await check_cluster(kubectl, [config_map, exercises.network(), *plan.objects], route)
+        # A rollout, which replaces a node of a small twin, needs the quota of one more node.
+        nodes = spec["nodes"] + (1 if restore is None and spec["nodes"] in (1, 2) else 0)
+        warning = await check_cluster(kubectl, [config_map, exercises.network(nodes=nodes), *plan.objects], route)
         await inventory.create(config_map)
         if others := (await find_drills(kubectl)).keys() - {inventory.name}:
             raise another_drill(min(others))

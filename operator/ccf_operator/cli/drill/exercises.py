@@ -72,10 +72,8 @@ class Exercises:
         if self.spec["nodes"] > majority(self.spec["nodes"]):
             return await self.lose(1)
         nodes = _serving(await self._serve())[:1]
-        patch = json.dumps({"spec": {"rollout": {"replace": nodes}}})
-        await self._kubectl.run(
-            "patch", f"{labels.KIND}.{labels.GROUP}", self.inventory.name, "--type=merge", "-p", patch
-        )
+        patch = "--patch=" + json.dumps({"spec": {"rollout": {"replace": nodes}}})
+        await self._kubectl.run("patch", f"{labels.KIND}.{labels.GROUP}/{self.inventory.name}", "--type=merge", patch)
         return await self._verify(await self._serve(without=nodes))
 
     async def lose(self, count: int) -> str:
@@ -171,7 +169,9 @@ class Exercises:
                 return await attempt()
             except (Failure, KubectlFailed) as error:
                 failure = error if isinstance(error, Failure) else cluster_failure(error)
-            if failure.code is not Exit.REFUSED:
+            if failure.code is Exit.NOT_FOUND:
+                await self.inventory.require_record()
+            elif failure.code is not Exit.REFUSED:
                 moved = clock()
             if failure.code is Exit.CHECK_FAILED or clock() - moved > STALLED_SECONDS:
                 raise Failure(Exit.CHECK_FAILED, failure.why, failure.fix)

@@ -30,6 +30,8 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
     own = Checklist(cluster, Manifest(objects), now)
     findings = [found for section in await own.run(kubectl.namespace, None) for found in section.findings]
     failed = [found for found in findings if found.result is Result.FAILURE]
+    if any('unknown field "spec.restoreDrill"' in found.message for found in failed):
+        raise Failure(Exit.CLUSTER, "The CRDs do not support --from-backup.", "Upgrade the operator and its CRDs.")
     # The check cannot find a renamed operator, and the drill itself shows whether the pods are scheduled.
     if blocking := [found for found in failed if not found.id.startswith((installation.RUNNING, "placement."))]:
         code = Exit.UNSAFE if blocking[0].id.startswith("quota.") else Exit.CHECK_FAILED

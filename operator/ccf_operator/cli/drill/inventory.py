@@ -10,8 +10,8 @@ import asyncio
 import json
 import re
 import secrets
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
@@ -42,6 +42,7 @@ class Inventory:
     name: str
     timeout: int
     record: Object = field(default_factory=lambda: {"format": _FORMAT})
+    has_objects: bool = False
 
     def manifest(self, kind: str, name: str, **content: object) -> Object:
         """Return an object that belongs to the drill."""
@@ -51,6 +52,9 @@ class Inventory:
 
     async def create(self, manifest: Object) -> None:
         """Create an object. After Ctrl-C, the request finishes first, so that the cleanup finds the object."""
+        if self.has_objects:
+            await self.require_record()
+        self.has_objects = True
         arguments = ("create", "--validate=strict", "--filename", "-")
         request = asyncio.ensure_future(self.kubectl.run(*arguments, stdin=json.dumps(manifest)))
         try:
@@ -58,13 +62,19 @@ class Inventory:
         finally:
             await asyncio.wait([request])
 
+    async def require_record(self) -> None:
+        """Raise Failure if the ConfigMap is gone, because no later run would find the drill's objects."""
+        if await self.kubectl.get("configmap", self.name) is None:
+            why = f"ConfigMap {self.name} was deleted. Another drill does that if this one is suspended or offline."
+            raise Failure(Exit.NOT_NOW, why, "Run the drill again.")
+
     async def remember(self, key: str, *values: str) -> None:
         """Add to one of the record's lists: `files`, `volumes` or `snapshots`."""
         self.record[key] = sorted({*self.record.get(key, ()), *values})
         await self._annotate(_RECORD, json.dumps(self.record))
 
-    @asynccontextmanager
-    async def heartbeat(self) -> AsyncIterator[None]:
+    @contextmanager
+    def heartbeat(self) -> Iterator[None]:
         """Show other runs that this one is alive."""
 
         async def beat() -> None:
@@ -83,13 +93,17 @@ class Inventory:
         """Delete the network with its archive, its decisions and its PVCs. Its backups stay."""
         for kind in (labels.KIND, labels.ARCHIVE_KIND, labels.DECISION_KIND):
             await self._delete(f"{kind}.{labels.GROUP}", LABEL)
-        claims = await self.kubectl.list("persistentvolumeclaims", f"{labels.NETWORK}={self.name}")
+        managed = await self.kubectl.list("pvc", f"{labels.MANAGED_BY}={labels.FIELD_MANAGER}")
+        # The PVC of an unfinished restore does not have the network's label yet.
+        claims = [raw for raw in managed if raw["metadata"]["labels"].get(labels.NETWORK) in (self.name, None)]
+        claims = [raw for raw in claims if raw["metadata"]["name"].startswith(f"{self.name}-")]
         await self.remember("volumes", *(name for claim in claims if (name := claim["spec"].get("volumeName"))))
-        await self._delete("persistentvolumeclaims", labels.NETWORK)
+        if names := [claim["metadata"]["name"] for claim in claims]:
+            await self.kubectl.run("delete", "pvc", *names, "--ignore-not-found", f"--timeout={self.timeout}s")
 
     async def delete_all(self) -> list[str]:
         """Delete the drill's objects, and return what remains and can cost money."""
-        if await self.kubectl.get("configmap", self.name) is None:
+        if not self.has_objects and await self.kubectl.get("configmap", self.name) is None:
             return []
         await self._delete(f"{labels.BACKUP_KIND}.{labels.GROUP}", LABEL)
         await self.delete_network()
@@ -123,7 +137,8 @@ class Inventory:
             await self.kubectl.run("delete", kind, "--selector", selector, f"--timeout={self.timeout}s")
 
     async def _annotate(self, key: str, value: str) -> None:
-        await self.kubectl.run("annotate", "configmap", self.name, f"{key}={value}", "--overwrite")
+        selector = f"{LABEL}={self.name}"  # With a name, a deleted ConfigMap would stop the cleanup.
+        await self.kubectl.run("annotate", "configmaps", "--selector", selector, f"{key}={value}", "--overwrite")
 
 
 async def find_drills(kubectl: Kubectl) -> dict[str, Object]:

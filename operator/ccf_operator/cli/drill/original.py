@@ -44,13 +44,12 @@ class Original:
         if archive is not None and (backup is None or _end(archive) >= _end(backup)):
             return {"source": self.location_of(archive), "archive": {}}
         if backup is not None:
-            location = self.location_of(backup)
-            return {"source": restore_source(location, backup["metadata"]["name"])}
-        sources = [location for location in self.backup_locations if SNAPSHOT not in location]
-        if sources:
+            return {"source": restore_source(self.location_of(backup), backup["metadata"]["name"])}
+        if sources := [location for location in self.backup_locations if SNAPSHOT not in location]:
             return {"source": sources[0]}
         if "restore" in self.spec:
-            return {"source": self._with_prefix(self.spec["restore"]["source"])}
+            source = {"source": self._with_prefix(self.spec["restore"]["source"])}
+            return source | ({"archive": {}} if "archive" in self.spec["restore"] and not skip_archive else {})
         fix = "Create a backup first, or use --filename with a manifest that has its CCFBackupSchedule or CCFArchive."
         raise Failure(Exit.NOT_FOUND, f"Network {self.name} has no backup that the drill can restore.", fix)
 
@@ -75,10 +74,11 @@ def restore_source(destination: Object, backup: str) -> Object:
 
 
 async def read_original(kubectl: Kubectl, network: Object, planned: Sequence[Object]) -> Original:
-    """Return a network with its related objects. The `planned` ones replace stored ones. Raises KubectlFailed."""
+    """Return a network with its related objects. `planned` ones replace those that differ. Raises KubectlFailed."""
     metadata = network["metadata"]
     stored = [raw for kind in _RELATED for raw in await list_if_served(kubectl, f"{kind}.{labels.GROUP}", "")]
-    by_name = {(raw["kind"], raw["metadata"]["name"]): raw for raw in (*stored, *planned)}
+    changed = [raw for raw in planned if all(raw["spec"] != found["spec"] for found in stored)]
+    by_name = {(raw["kind"], raw["metadata"]["name"]): raw for raw in (*stored, *changed)}
     related = [raw for raw in by_name.values() if raw["spec"].get("network") == metadata["name"]]
     related.sort(key=lambda raw: raw["metadata"]["creationTimestamp"])
     return Original(metadata["name"], metadata["namespace"], network["spec"], related)

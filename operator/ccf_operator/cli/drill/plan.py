@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -36,7 +37,8 @@ class Step:
 
     async def run(self, out: Console) -> bool:
         """Perform the step, and return whether it passed."""
-        out.print(Text(self.title, style="head"), soft_wrap=True)
+        with suppress(OSError, SystemExit):  # A closed terminal or pipe must not prevent the cleanup.
+            out.print(Text(self.title, style="head"), soft_wrap=True)
         began = time.monotonic()
         self.message = "The step was interrupted."
         try:

@@ -1,0 +1,204 @@
+"""Tests what a drill's network keeps of the original, and which storage it uses."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+
+import pytest
+
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.drill.original import Original, read_original
+from ccf_operator.cli.drill.twin import address, own_location, selects_every_network, twin_spec
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model import labels
+from unit.cli.kubectl_stub import stub
+
+KEPT = """
+    nodes image ccfVersion imagePullPolicy imagePullSecrets command enclave storage serviceIdentity consensus ledger
+    snapshots ledgerSignatures nodeData networkPolicy dnsSuffix serviceSubjectName serviceData coseSignatures
+    serviceConfiguration attestation confidential jwt workerThreads ignoreFirstSigterm idleConnectionTimeout
+    clientConnectionTimeout tickInterval slowIoLoggingThreshold nodeToNodeMessageLimit identityHistoryFetch memory
+    historicalCacheSoftLimit logLevel logFormat pods.resources pods.helperResources pods.nodeSelector pods.tolerations
+    pods.serviceAccountName pods.runAsUser pods.userAssignment pods.seLinuxOptions pods.runtimeClassName
+    pods.supplementalGroups pods.securityContext pods.topologySpreadConstraints pods.hostSpread pods.zoneSpread
+"""
+OMITTED = """
+    recoveryThreshold deletionProtection restore restoreDrill standby rollout services pods.sidecars
+    pods.priorityClassName
+"""
+CHANGED = """
+    members constitution env recovery certificates governance clientInterface extraInterfaces pods pods.volumes
+    pods.volumeMounts pods.labels pods.annotations
+"""
+BUCKET = {"s3": {"bucket": "ledgers"}}
+LOCATION = BUCKET | {"prefix": "prod/bank"}
+FROM_BACKUP = {"source": LOCATION}
+FROM_ARCHIVE = {"source": LOCATION, "archive": {}}
+
+
+def twin(spec, *selecting, with_secrets=False, restore=None):
+    return twin_spec(spec, selecting, with_secrets=with_secrets, restore=restore)[0]
+
+
+def spec_with(paths):
+    spec = {"pods": {}}
+    for path in paths.split():
+        parent, _, name = path.rpartition(".")
+        (spec[parent] if parent else spec)[name] = path
+    return spec
+
+
+def selecting(kind, selector):
+    return {"kind": kind, "spec": {"selector": selector}}
+
+
+def related(kind, destination=BUCKET, name="nightly", **status):
+    metadata = {"name": name, "creationTimestamp": "2026-01-01T00:00:00Z"}
+    spec = {"network": "bank", "destination": destination}
+    return {"kind": kind, "metadata": metadata, "spec": spec, "status": status}
+
+
+BACKUP = related("CCFBackup", txID="2.90", completedAt="2026-01-02T00:00:00Z")
+SNAPSHOT = related("CCFBackup", {"volumeSnapshot": {}}, "disk", txID="2.95", completedAt="2026-01-03T00:00:00Z")
+ARCHIVE = related("CCFArchive", txID="2.100")
+
+
+def test_every_spec_field_has_a_decision():
+    fields = CCFNetworkSpec.model_fields
+    paths = {field.alias for field in fields.values()}
+    paths |= {f"pods.{field.alias}" for field in fields["pods"].annotation.model_fields.values()}
+    advice = "Could a twin affect the original through this field? Then omit it in cli/drill/twin.py. List it above."
+    assert paths == set((KEPT + OMITTED + CHANGED).split()), advice
+
+
+def test_twin_keeps_and_omits_the_listed_fields_and_adds_none_that_an_older_crd_lacks():
+    assert twin(spec_with(KEPT + OMITTED)) == spec_with(KEPT)
+
+
+def test_twin_has_no_address_or_key_of_the_original():
+    original = {
+        "governance": {"operatorMember": {"secretRef": {"name": "bank-operator"}}},
+        "certificates": {"subjectAltNames": ["dNSName:bank.example"], "curveId": "Secp256R1"},
+        "clientInterface": {"redirections": {"primaryAddress": "bank.example:443"}},
+        "extraInterfaces": [{"redirections": {"backupAddress": "bank.example:9000"}}, {"port": 9001}],
+        "recovery": {"mode": "Manual"},
+        "pods": {"annotations": {"external-dns.alpha.kubernetes.io/hostname": "bank.example", "owner": "ops"}},
+    }
+    before = deepcopy(original)
+    assert twin(original) == {
+        "governance": {},
+        "certificates": {"curveId": "Secp256R1"},
+        "clientInterface": {"redirections": {}},
+        "extraInterfaces": [{"redirections": {}}, {"port": 9001}],
+        "recovery": {},
+        "pods": {"annotations": {"owner": "ops"}},
+    }
+    assert original == before
+
+
+@pytest.mark.parametrize(("with_secrets", "kept"), [(False, ["plain"]), (True, ["plain", "key"])])
+def test_twin_gets_the_application_secrets_only_on_request_and_never_those_of_sidecars(with_secrets, kept):
+    env = [{"name": "plain", "value": "1"}, {"name": "key", "valueFrom": {"secretKeyRef": {}}}]
+    volumes = [{"name": "plain", "configMap": {}}, {"name": "key", "secret": {}}, {"name": "sidecar", "secret": {}}]
+    pods = {"volumes": volumes, "volumeMounts": [{"name": "plain"}, {"name": "key"}]}
+    spec = twin({"env": env, "pods": pods}, with_secrets=with_secrets)
+    for items in (spec["env"], spec["pods"]["volumes"], spec["pods"]["volumeMounts"]):
+        assert [item["name"] for item in items] == kept
+
+
+def test_copy_has_the_marker_and_nothing_that_an_older_operator_would_restore():
+    original = {"nodes": 5, "restore": FROM_ARCHIVE, "standby": True, "dnsSuffix": "ccf.internal"}
+    assert twin(original, restore=FROM_BACKUP) == {"nodes": 1, "pods": {}, "restoreDrill": FROM_BACKUP}
+
+
+@pytest.mark.parametrize(
+    ("kind", "selector", "kept"),
+    [
+        ("Service", {"app": "bank"}, {"team"}),
+        ("Service", {"app": "bank", "injected": "true"}, {"team"}),
+        ("Service", {"app": "bank", labels.NETWORK: "bank"}, {"app", "team"}),
+        ("Service", {"app": "web", "team": "ops"}, {"app", "team"}),
+        ("Service", {labels.NAME: "web", "team": "ops"}, {"app", "team"}),
+        ("Service", None, {"app", "team"}),
+        ("PodDisruptionBudget", {"matchLabels": {"team": "ops"}}, {"app"}),
+        ("PodDisruptionBudget", {"matchExpressions": [{"key": "app", "operator": "Exists"}]}, {"team"}),
+    ],
+)
+def test_twin_loses_only_the_labels_by_which_it_could_be_selected(kind, selector, kept):
+    spec = twin({"pods": {"labels": {"app": "bank", "team": "ops"}}}, selecting(kind, selector))
+    assert spec["pods"]["labels"].keys() == kept
+
+
+@pytest.mark.parametrize(
+    ("selector", "expected"),
+    [
+        ({labels.NAME: "ccf"}, True),
+        ({labels.PRIMARY: "true"}, True),
+        ({labels.NAME: "ccf", labels.NETWORK: "bank"}, False),
+        ({labels.NAME: "web"}, False),
+        (None, False),
+    ],
+)
+def test_a_service_for_all_networks_is_detected(selector, expected):
+    assert selects_every_network(selecting("Service", selector)) is expected
+
+
+@pytest.mark.parametrize(("parent", "prefix"), [(None, "prod/bank-twin"), ("prod/", "prod/twin")])
+def test_twin_writes_outside_the_original_prefix_with_a_short_lock(parent, prefix):
+    locked = {"s3": {"objectLockRetention": {"days": 3650}}, "prefix": "prod/bank"}
+    assert own_location(locked, "twin", parent) == {"s3": {"objectLockRetention": {"days": 1}}, "prefix": prefix}
+
+
+@pytest.mark.parametrize(
+    ("store", "expected"),
+    [
+        (BUCKET, "s3://ledgers/twin"),
+        ({"gcs": {"bucket": "ledgers"}}, "gs://ledgers/twin"),
+        ({"azure": {"container": "ledgers"}}, "az://ledgers/twin"),
+        ({"persistentVolumeClaim": {"claimName": "ledgers"}}, "pvc://ledgers/twin"),
+    ],
+)
+def test_remaining_files_have_the_address_that_the_backup_commands_use(store, expected):
+    assert address(store | {"prefix": "twin"}) == expected
+
+
+@pytest.mark.parametrize("parent", ["prod/bank", "prod/bank/drills", "/", "../up", "s3://ledgers", "long" * 50])
+def test_a_prefix_that_is_invalid_or_inside_the_original_is_refused(parent):
+    with pytest.raises(Failure) as failed:
+        own_location(LOCATION, "twin", parent)
+    assert failed.value.code is Exit.USAGE
+
+
+@pytest.mark.parametrize(
+    ("objects", "skip_archive", "expected"),
+    [
+        ([BACKUP, ARCHIVE], False, FROM_ARCHIVE),
+        ([BACKUP, ARCHIVE], True, FROM_BACKUP),
+        ([BACKUP, related("CCFArchive", txID="2.9")], False, FROM_BACKUP),
+        ([SNAPSHOT, BACKUP], False, {"source": {"volumeSnapshot": {"name": "disk"}}}),
+        ([related("CCFBackupSchedule")], False, FROM_BACKUP),
+    ],
+)
+def test_the_newest_copy_is_read_from_the_original_prefix(objects, skip_archive, expected):
+    assert Original("bank", "prod", {}, objects).newest_copy(skip_archive=skip_archive) == expected
+
+
+def test_a_manifest_that_restores_an_archive_is_tested_with_that_archive():
+    spec = {"restore": {"source": BUCKET, "archive": {}, "ifEmpty": "Create"}}
+    assert Original("bank", "prod", spec).newest_copy(skip_archive=False) == FROM_ARCHIVE
+
+
+def test_an_incomplete_backup_is_not_restored():
+    with pytest.raises(Failure, match="has no backup"):
+        Original("bank", "prod", {}, [related("CCFBackup")]).newest_copy(skip_archive=False)
+
+
+async def test_an_applied_manifest_keeps_the_progress_of_its_archive(tmp_path, monkeypatch):
+    cluster = stub(tmp_path)
+    monkeypatch.setenv("KUBECTL", cluster.program)
+    cluster.put("CCFBackup", BACKUP)
+    cluster.put("CCFArchive", ARCHIVE)
+    network = {"metadata": {"name": "bank", "namespace": "prod"}, "spec": {}}
+    original = await read_original(Kubectl(), network, [related("CCFArchive")])
+    assert original.newest_copy(skip_archive=False) == FROM_ARCHIVE

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 from dataclasses import dataclass, field
 
@@ -56,14 +57,16 @@ class Consortium:
 
     async def verify(self, session: Session) -> None:
         """Check that a node has every transaction and its receipt. Raises Failure, with CHECK_FAILED if it is final."""
-        for tx_id, identity in self.committed.items():
+        with session.explaining_errors():  # CCF first loads each entry from its disk, so ask for all at once.
+            receipts = await asyncio.gather(*(receipt_of(session.client, tx_id) for tx_id in self.committed))
+        for (tx_id, identity), receipt in zip(self.committed.items(), receipts, strict=True):
             with session.explaining_errors():
                 state = await session.client.transaction_status(str(tx_id))
             if state != TransactionStatus.COMMITTED:
                 code = Exit.CHECK_FAILED if state == TransactionStatus.INVALID else Exit.NOT_NOW
                 why = f"Transaction {tx_id} was committed, but node {session.node} reports it as {state}."
                 raise Failure(code, why, _DO_NOT_USE)
-            if (receipt := await receipt_of(session.client, tx_id)) is None:
+            if receipt is None:
                 raise Failure(Exit.NOT_NOW, f"Node {session.node} has no receipt for transaction {tx_id}.", _DO_NOT_USE)
             try:
                 verified(receipt, tx_id, identity)

@@ -24,7 +24,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, clu
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.cluster.tolerant_reading import read_status
 from ccf_operator.cli.connections.cluster_access import open_session
-from ccf_operator.cli.display.formatting import shorten
+from ccf_operator.cli.display.formatting import sentence, shorten
 from ccf_operator.cli.drill import verdicts
 from ccf_operator.cli.drill.consortium import Consortium
 from ccf_operator.cli.drill.inventory import Inventory
@@ -136,7 +136,9 @@ class Exercises:
                 await self._decide(network, decisions.adopt_decision(network, None, "Drill"))
             elif waiting.is_serving(status) and set(_serving(network)).isdisjoint(without):
                 return network
-            raise verdicts.network_problem(status)
+            else:
+                raise verdicts.network_problem(status)
+            raise Failure(Exit.NOT_NOW, status.message, status.next_step)
 
         return await self._retry(advance)
 
@@ -177,9 +179,11 @@ class Exercises:
                 raise Failure(Exit.CHECK_FAILED, failure.why, failure.fix)
             if clock() - began > self.inventory.timeout:
                 raise Failure(Exit.CHECK_FAILED, f"The step timed out. {failure.why}", failure.fix)
-            if clock() - began > waiting.QUIET_SECONDS and failure.why not in shown:
-                shown.add(failure.why)
-                self.out.print(Text(f"  {shorten(failure.why)}", style="dim"), soft_wrap=True)
+            # The rest of an ordinary message asks for steps that the drill takes itself.
+            line = failure.why if failure.code is Exit.REFUSED else sentence(failure.why.partition(". ")[0])
+            if clock() - began > waiting.QUIET_SECONDS and line not in shown:
+                shown.add(line)
+                self.out.print(Text(f"  {shorten(line)}", style="dim"), soft_wrap=True)
             await asyncio.sleep(waiting.POLL_SECONDS)
 
 

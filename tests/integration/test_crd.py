@@ -505,7 +505,7 @@ def _full(model: type[BaseModel]) -> dict[str, Any]:
 async def test_status_with_every_field_is_stored_unchanged(
     namespace: str, gateway: Gateway, create_network: Create
 ) -> None:
-    status = NetworkStatus.model_validate({**_full(NetworkStatus), "nodesTotal": 3})
+    status = NetworkStatus.model_validate({**_full(NetworkStatus), "nodesTotal": 3, "restoreDrill": None})
     written = to_stored(status.model_dump(mode="json", by_alias=True, exclude_none=True))
     assert written["attempt"]["candidates"][0]["survey"]["configurations"] == [["text"]]
     created = create_network(minimal())

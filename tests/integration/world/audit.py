@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 
 import httpx
 
+from ccf_operator.api.compatibility import from_stored
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError, Raw
 from integration.world.kubelet import Kubelet
@@ -32,11 +33,14 @@ async def unrecorded_pod_changes(api: Api, network: str, call: Call) -> list[str
     if "/pods" not in call.path or call.method not in ("POST", "DELETE"):
         return []
     name = call.json["metadata"]["name"] if call.method == "POST" else call.path.rpartition("/")[2]
+    if call.method == "POST" and labels.NODE in (shown := call.json["metadata"]["labels"]):
+        network = f"{network.rpartition('/')[0]}/{shown[labels.NETWORK]}"  # A test can have several networks.
     try:
         found = await api.get(network)
     except (ApiError, httpx.TransportError):
         return []  # the network was deleted, or the API server is unavailable
-    status, deleting = found.get("status") or {}, "deletionTimestamp" in found["metadata"]
+    status = from_stored(found.get("status") or {})
+    deleting = "deletionTimestamp" in found["metadata"]
     record = next((node for node in status.get("nodes") or [] if node["name"] == name), None)
     if call.method == "POST":
         is_node = labels.NODE in call.json["metadata"]["labels"]

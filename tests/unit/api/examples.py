@@ -16,7 +16,7 @@ Path = tuple[str | int, ...]
 
 def full(model: type[BaseModel]) -> dict[str, Any]:
     """A status with every field, and one item in each list."""
-    status = model.model_validate(_example(structural(model)))
+    status = model.model_validate(_example(_schema(model)))
     return status.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
@@ -27,18 +27,18 @@ def full_network_status() -> dict[str, Any]:
 
 def required_only(model: type[BaseModel]) -> dict[str, Any]:
     """A status with every nested object, and with as few values in each as its model allows."""
-    status = model.model_validate(_example(structural(model), optional=False))
+    status = model.model_validate(_example(_schema(model), optional=False))
     return status.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
 def enums(model: type[BaseModel]) -> dict[Path, list[str]]:
     """The values of each enum field, by its path in the `full` status."""
-    return {path: schema["enum"] for path, schema in _fields(structural(model)) if "enum" in schema}
+    return {path: schema["enum"] for path, schema in _fields(_schema(model)) if "enum" in schema}
 
 
 def objects(model: type[BaseModel]) -> list[Path]:
     """The path of each object with named fields in the `full` status."""
-    return [path for path, schema in _fields(structural(model)) if "properties" in schema]
+    return [path for path, schema in _fields(_schema(model)) if "properties" in schema]
 
 
 def with_value(document: dict[str, Any], path: Path, value: Any) -> dict[str, Any]:
@@ -51,6 +51,13 @@ def value_at(document: Any, path: Path) -> Any:
     for step in path:
         document = document[step]
     return document
+
+
+def _schema(model: type[BaseModel]) -> dict[str, Any]:
+    """The schema without `restoreDrill`, which would hide most other fields of the stored status."""
+    schema = deepcopy(structural(model))
+    schema["properties"].pop("restoreDrill", None)
+    return schema
 
 
 def _fields(schema: dict[str, Any], path: Path = ()) -> Iterator[tuple[Path, dict[str, Any]]]:

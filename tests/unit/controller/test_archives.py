@@ -105,3 +105,13 @@ async def test_archives_are_watched_only_with_permission_and_are_not_needed_for_
         definitions.refresh()
         await definitions.check()
         assert (labels.ARCHIVE_KIND in definitions.served, definitions.problems) == (allowed, ())
+
+
+async def test_restore_drill_does_not_observe_an_archive_that_names_it():
+    server = ApiServer()
+    server.replace(f"{ARCHIVES}/a", stored(labels.ARCHIVE_KIND, "a", spec=ARCHIVE))
+    gateway = Gateway(server)
+    assert (await observe(gateway)).archive is not None
+    drill = network(restore_drill={})
+    drill["spec"]["restoreDrill"] = {"source": ARCHIVE["destination"]}
+    assert (await Observer(gateway, member=OperatorMember(gateway.get_secret)).observe(drill)).archive is None

@@ -178,7 +178,7 @@ def test_later_network_cannot_adopt_the_copy():
     drill.delete_and_apply()
     drill.spec = original().spec
     drill.settle()
-    drill.decide(Action.ADOPT)
+    drill.decide(Action.ADOPT, token=drill.status.orphaned_volumes.token)
     drill.settle()
     assert "can never be adopted" in drill.decisions[0].message
 

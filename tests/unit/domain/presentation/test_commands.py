@@ -254,6 +254,10 @@ def superseded() -> Observation:
     return observed
 
 
+def drill_finished() -> Observation:
+    return observation(status(restore_drill={"result": "Recovered", "txID": "2.7"}))
+
+
 SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     suspected: (Reason.QUORUM_SUSPECTED, {Action.START}),
     cut_off: (Reason.OPERATOR_ISOLATED, set()),
@@ -281,6 +285,7 @@ SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     switchover_during_outage: (Reason.SWITCHOVER_BLOCKED, {Action.ABORT}),
     not_following: (Reason.NOT_FOLLOWING, set()),
     superseded: (Reason.SUPERSEDED, set()),
+    drill_finished: (Reason.DRILL_FINISHED, set()),
     rollout_stopped: (Reason.ROLLOUT_STOPPED, set()),
     two_services: (Reason.TWO_SERVICES, {Action.APPROVE, Action.ABORT}),
 }

@@ -1,0 +1,177 @@
+"""Runs `kubectl ccf drill` against the real API server, with simulated nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import tarfile
+
+import pytest
+
+from ccf_operator.cli import app
+from ccf_operator.cli.cluster import waiting
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.drill import exercises
+from ccf_operator.cli.drill.inventory import Inventory, new_name
+from ccf_operator.cli.errors import Exit
+from ccf_operator.model import labels
+from integration.manifests import minimal
+from integration.objects import until
+from simulator.join_client import Joiner
+
+ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+QUICK = {"ledgerSignatures": {"delay": "100ms"}, "certificates": {"curveId": "Secp256R1"}}
+
+
+@pytest.fixture
+def kubectl(control_plane, namespace, monkeypatch):
+    monkeypatch.setenv("KUBECTL", str(control_plane.binaries / "kubectl"))
+    return Kubectl(str(control_plane.kubeconfig), namespace=namespace)
+
+
+@pytest.fixture
+def create(administrator):
+    """A function that creates an object for the duration of the test."""
+    created = []
+
+    def post(path, name, **fields):
+        administrator.post(path, json={"metadata": {"name": name}, **fields}).raise_for_status()
+        created.append(f"{path}/{name}")
+
+    yield post
+    for path in created:
+        administrator.delete(path)
+
+
+@pytest.fixture
+def run_drill(kubectl, namespace, create, tmp_path, monkeypatch, capsys):
+    """A function that runs a drill for a spec, asserts its exit code, and returns its result."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(waiting, "POLL_SECONDS", 0.3)
+    create("/apis/storage.k8s.io/v1/storageclasses", namespace, provisioner="example.com/disks")
+
+    async def run(expected, **spec):
+        file = tmp_path / "bank.json"
+        file.write_text(json.dumps(minimal(storage={"storageClassName": namespace}, **QUICK, **spec)))
+        words = ["drill", f"--filename={file}", "--timeout=120", "--yes", "--output=json", "--connectivity=direct"]
+        code = await asyncio.to_thread(app.run, [*words, *kubectl.flags])
+        printed = capsys.readouterr()
+        assert code == expected, printed.out + printed.err
+        return json.JSONDecoder().raw_decode(printed.out, printed.out.index("{\n"))[0]
+
+    return run
+
+
+def failed_step(result):
+    [step] = [step for step in result["steps"] if step["result"] == "failure"]
+    assert not result["passed"]
+    return step
+
+
+def passed_steps(result):
+    return [step["id"] for step in result["steps"] if step["result"] == "pass"]
+
+
+async def leftovers(kubectl):
+    names = await kubectl.run("get", "ccfnetworks,ccfrecoverydecisions,configmaps,pods,pvc", "--output=name")
+    return [name for name in names.split() if "/ccf-drill-" in name]
+
+
+async def until_nothing_is_left(kubectl):
+    async def is_empty():
+        return not await leftovers(kubectl)
+
+    await until("the drill's objects are gone", is_empty)
+
+
+async def test_a_policy_that_refuses_joiners_is_named_before_anything_is_created(
+    run_drill, kubectl, create, administrator, namespace
+):
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+    joiner = {labels.COMMAND: "Join"}
+    constraints = {
+        "resourceRules": [rule],
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
+        "objectSelector": {"matchLabels": joiner},
+    }
+    policy = {"matchConstraints": constraints, "validations": [{"expression": "false", "message": "no new nodes"}]}
+    create(f"{ADMISSION}/validatingadmissionpolicies", namespace, spec=policy)
+    binding = {"policyName": namespace, "validationActions": ["Deny"]}
+    create(f"{ADMISSION}/validatingadmissionpolicybindings", namespace, spec=binding)
+    pod = {"metadata": {"name": "joiner", "labels": joiner}, "spec": {"containers": [{"name": "ccf", "image": "ccf"}]}}
+
+    async def is_enforced():
+        return "no new nodes" in administrator.post(f"/api/v1/namespaces/{namespace}/pods?dryRun=All", json=pod).text
+
+    await until("the policy is enforced", is_enforced)
+
+    result = await run_drill(Exit.CHECK_FAILED)
+
+    step = failed_step(result)
+    assert "adding a node" in step["message"]
+    assert "no new nodes" in step["message"]
+    assert "policy" in step["fix"]
+    assert passed_steps(result) == ["clean-up"]
+    assert await leftovers(kubectl) == result["remaining"] == []
+    with tarfile.open(result["report"]) as report:
+        [summary] = [report.extractfile(file).read() for file in report]
+    assert b"no new nodes" in summary
+
+
+@pytest.mark.extended
+async def test_a_twin_of_one_node_needs_quota_for_its_replacement(run_drill, kubectl, create, namespace):
+    create(f"/api/v1/namespaces/{namespace}/resourcequotas", "disks", spec={"hard": {"persistentvolumeclaims": "1"}})
+    status = {"status": {"hard": {"persistentvolumeclaims": "1"}, "used": {"persistentvolumeclaims": "0"}}}
+    await kubectl.run("patch", "resourcequota/disks", "--subresource=status", "--patch", json.dumps(status))
+
+    step = failed_step(await run_drill(Exit.UNSAFE, nodes=1))
+
+    assert "persistentvolumeclaims to 1, but 2 is needed" in step["message"]
+
+
+async def test_cleanup_works_after_another_run_deleted_the_config_map(kubectl):
+    inventory = Inventory(kubectl, new_name(), 60)
+    await inventory.create(inventory.manifest("ConfigMap", inventory.name))
+    await inventory.create(inventory.manifest(labels.KIND, inventory.name, spec=minimal()["spec"]))
+    await inventory.remember("files", "s3://ledgers/drill")
+    assert "s3://ledgers/drill" in str(await kubectl.get("configmap", inventory.name))
+    await kubectl.run("delete", "configmap", inventory.name)
+
+    assert await inventory.delete_all() == ["Any files in s3://ledgers/drill"]
+    assert await leftovers(kubectl) == []
+
+
+@pytest.mark.extended
+@pytest.mark.usefixtures("controllers")
+async def test_a_joiner_that_cannot_reach_its_target_is_named_with_the_fix(world, run_drill, kubectl, monkeypatch):
+    operator = await world.operator()
+
+    async def drop_packets(*_):
+        operator.clock.advance(10)
+        raise TimeoutError
+
+    monkeypatch.setattr(Joiner, "_exchange", drop_packets)
+    monkeypatch.setattr(exercises, "STALLED_SECONDS", 2.0)
+
+    step = failed_step(await run_drill(Exit.CHECK_FAILED, nodes=2))
+
+    assert step["id"] == "open"
+    assert "has not received its join request" in step["message"]
+    assert "The step timed out" not in step["message"]
+    assert "NetworkPolicies" in step["fix"]
+    await until_nothing_is_left(kubectl)
+
+
+@pytest.mark.extended
+@pytest.mark.usefixtures("controllers")
+async def test_a_twin_with_redirections_passes_and_lists_its_retained_volumes(world, run_drill, kubectl):
+    await world.operator()
+
+    result = await run_drill(Exit.DONE, nodes=2, clientInterface={"redirections": {"primaryAddress": "127.0.0.1:1"}})
+
+    assert result["passed"]
+    assert passed_steps(result) == ["check", "open", "replace", "lose-all", "clean-up"]
+    volumes = [raw["metadata"]["name"] for raw in await kubectl.list("persistentvolumes", "")]
+    retained = [f"PersistentVolume {name} and its storage" for name in volumes if result["drill"] in name]
+    assert result["remaining"] == retained != []
+    await until_nothing_is_left(kubectl)

@@ -144,9 +144,7 @@ class Inventory:
 async def find_drills(kubectl: Kubectl) -> dict[str, Object]:
     """Return the annotations of each drill in the namespace, by name. Raises KubectlFailed."""
     found = (raw["metadata"] for raw in await kubectl.list("configmaps", LABEL))
-    return {
-        metadata["name"]: metadata.get("annotations", {}) for metadata in found if _NAME.fullmatch(metadata["name"])
-    }
+    return {drill["name"]: drill.get("annotations", {}) for drill in found if _NAME.fullmatch(drill["name"])}
 
 
 async def abandoned_drills(kubectl: Kubectl, before: dict[str, Object], seconds: int) -> list[Inventory]:

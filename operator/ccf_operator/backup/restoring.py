@@ -124,7 +124,7 @@ def read_restored_snapshot(volume: Path, say: Say) -> ScanReport:
     """Verify a volume that was created from a VolumeSnapshot, and report on it. Raises NotRestored or OSError."""
     found = scan_volume(volume, say)
     if found.annotation is None:
-        return found
+        return replace(found, unrestorable=True)
     verified = verify_volume(volume, found.annotation.lineage[-1], say)
     if verified.problem:
         raise NotRestored(f"The VolumeSnapshot is damaged. {verified.problem}")

@@ -60,8 +60,7 @@ def decide(observation: Observation) -> Plan:
     if not observation.deleting:
         status_repair.repair_status(draft)
         standby.correct_role(draft)
-        if draft.spec.restore_drill is not None or draft.status.restore_drill is not None:
-            drill.reconcile_drill(draft)
+        drill.reconcile_drill(draft)
         is_outdated = draft.status.outdated is not None
     if not is_outdated:
         # Every quorum verdict counts terminated nodes, so terminations are recorded first.

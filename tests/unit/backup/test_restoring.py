@@ -151,6 +151,10 @@ def test_restore_from_a_volume_snapshot_fails_when_a_chunk_is_missing(tmp_path: 
     assert str(refused.value) == wording
 
 
+def test_volume_snapshot_without_a_ledger_is_unrestorable(tmp_path: Path) -> None:
+    assert read_restored_snapshot(tmp_path, silent).unrestorable
+
+
 def test_restored_volume_reports_the_ccf_versions_of_the_backup(
     store: BackupStore, empty: Path, tmp_path: Path
 ) -> None:

@@ -107,6 +107,11 @@ def test_twin_gets_the_application_secrets_only_on_request_and_never_those_of_si
         assert [item["name"] for item in items] == kept
 
 
+def test_copy_may_downgrade_if_a_real_restore_may():
+    original = {"rollout": {"allowDowngrade": True, "paused": True}}
+    assert twin(original, restore=FROM_BACKUP)["rollout"] == {"allowDowngrade": True}
+
+
 def test_copy_has_the_marker_and_nothing_that_an_older_operator_would_restore():
     original = {"nodes": 5, "restore": FROM_ARCHIVE, "standby": True, "dnsSuffix": "ccf.internal"}
     assert twin(original, restore=FROM_BACKUP) == {"nodes": 1, "pods": {}, "restoreDrill": FROM_BACKUP}

@@ -2073,6 +2073,13 @@ MUTATIONS = (
     ),
     Mutation(
         37,
+        "an edited status turns a real network into a drill",
+        "domain.restore.drill.is_drill",
+        lambda context: context.status.restore_drill is not None,
+        UnitTest("simulation.test_restore_drill", "test_result_in_the_status_of_a_real_network_stops_no_node"),
+    ),
+    Mutation(
+        37,
         "a later network can adopt the volume of a drill",
         "domain.cluster.newer_formats.newer_annotation",
         lambda _claim: None,

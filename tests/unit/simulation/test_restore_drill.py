@@ -11,6 +11,7 @@ from hypothesis import given, settings
 
 from ccf_operator.api.compatibility import from_stored, needs_rewrite, to_stored
 from ccf_operator.api.decision import Action
+from ccf_operator.api.restore_status import RestoreDrillStatus
 from ccf_operator.api.spec import Restore
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.errors import Failure
@@ -151,6 +152,20 @@ def test_image_that_cannot_recover_fails(spec, wait):
     assert spec["image"] in result.message
 
 
+def test_unschedulable_candidate_blames_neither_image_nor_backup():
+    drill = Drill().until_candidate()
+    for machine in drill.cluster.machines.values():
+        machine.cordoned = True
+    drill.kill(*drill.cluster.pods)
+    assert "could not run" in drill.finish(wait=120).message
+
+
+def test_killed_candidate_is_retried():
+    drill = Drill().until_candidate()
+    drill.kill(*drill.cluster.pods)
+    assert drill.finish(wait=20).result == "Recovered"
+
+
 def test_shortened_ledger_fails():
     drill = Drill()
     drill.reconcile()
@@ -193,6 +208,24 @@ def test_drill_leaves_the_volumes_of_an_earlier_network_alone():
 def test_marker_has_no_effect_on_a_network_that_has_started():
     marked = original().spec.model_copy(update={"restore_drill": Restore.model_validate(SOURCE)})
     assert with_drill(marked, original().status).model_dump() == original().spec.model_dump()
+
+
+def test_result_in_the_status_of_a_real_network_stops_no_node():
+    history = History(1)
+    history.settle()
+    history.open()
+    history.settle()
+    leader = history.leader()
+    history.edit_status(restore_drill=RestoreDrillStatus())
+    history.settle()
+    assert history.leader() is leader
+    assert (history.status.phase, history.status.restore_drill) == ("Running", None)
+
+
+def test_drill_that_loses_its_marker_fails():
+    drill = Drill().until_candidate()
+    drill.spec = original().spec
+    assert drill.finish().result == "Failed"
 
 
 def test_operator_without_drills_finds_no_service_to_continue():

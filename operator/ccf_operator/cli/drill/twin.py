@@ -46,6 +46,8 @@ def twin_spec(
     pods = spec.setdefault("pods", {})
     for path in _REPLACED:
         _remove(spec, path)
+    if restore and original.get("rollout", {}).get("allowDowngrade"):  # A newer CCF may have written the backup.
+        spec["rollout"] = {"allowDowngrade": True}
     paths = [*_SHARED, *(_NOT_IN_COPY if restore else ())]
     paths += [("pods", "labels", key) for raw in selecting for key in _selected_labels(raw, pods.get("labels", {}))]
     paths += [("pods", "annotations", key) for key in pods.get("annotations", {}) if key.startswith("external-dns.")]

@@ -9,7 +9,8 @@ from ccf_operator.domain.adoption.orphaned_volumes import has_started_network, l
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery.fencing import has_exhausted_tries
 from ccf_operator.domain.restore.from_backup import restore_report
-from ccf_operator.model import names
+from ccf_operator.model import labels, names
+from ccf_operator.model.stored_formats import DRILL_ANNOTATION
 
 
 def with_drill(spec: CCFNetworkSpec, status: NetworkStatus) -> CCFNetworkSpec:
@@ -31,6 +32,13 @@ def with_drill(spec: CCFNetworkSpec, status: NetworkStatus) -> CCFNetworkSpec:
     return spec.model_copy(update=changes)
 
 
+def is_drill(context: ReadOnlyContext) -> bool:
+    """Return whether the spec or the PVC marks a drill. An edited status alone must not stop a real network."""
+    claim = context.observation.claims.get(names.restored_volume(context.name, context.uid))
+    has_copy = claim is not None and claim.annotations.get(labels.VOLUME_ANNOTATION) == DRILL_ANNOTATION
+    return context.spec.restore_drill is not None or (has_copy and context.status.restore_drill is not None)
+
+
 def drill_failure(context: ReadOnlyContext) -> str | None:
     """Return why a running drill has failed, or None if it can still succeed."""
     status = context.status
@@ -44,6 +52,8 @@ def drill_failure(context: ReadOnlyContext) -> str | None:
     for candidate in status.attempt.candidates if status.attempt is not None else ():
         is_retried = candidate.retry_at is not None and not (candidate.unstarted or has_exhausted_tries(candidate))
         if candidate.result not in (None, CandidateResult.RECOVERED) and not is_retried:
+            if candidate.result is CandidateResult.UNREACHABLE and not candidate.aborts:
+                return f"The cluster could not run {context.spec.image} to a result. {candidate.detail}"
             return f"Image {context.spec.image} did not recover the ledger. {candidate.detail}"
         if candidate.tx_id and (mark := status.high_water_mark) and candidate.tx_id.seqno < mark.tx_id.seqno:
             return f"CCF recovered only up to TxID {candidate.tx_id}, but the backup reaches TxID {mark.tx_id}."

@@ -10,7 +10,7 @@ from ccf_operator.domain.helper_pods.lifecycle import helper_pod_changes
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.network_deletion import termination_changes
 from ccf_operator.domain.recovery.ranking import best_candidate
-from ccf_operator.domain.restore.drill import drill_failure
+from ccf_operator.domain.restore.drill import drill_failure, is_drill
 from ccf_operator.domain.restore.from_backup import restore_report
 from ccf_operator.domain.steps.status_repair import reset_status, write_adoption
 from ccf_operator.model import names
@@ -19,6 +19,9 @@ from ccf_operator.model import names
 def reconcile_drill(draft: Draft) -> None:
     """Advance a drill. Once it has a result, forget the copy's service, so that nothing can continue it."""
     status = draft.status
+    if not is_drill(draft):
+        status.restore_drill = None
+        return
     drill = status.restore_drill = status.restore_drill or RestoreDrillStatus()
     if drill.result is DrillResult.RUNNING:
         best = best_candidate(status.attempt) if status.attempt is not None else None

@@ -255,7 +255,8 @@ def superseded() -> Observation:
 
 
 def drill_finished() -> Observation:
-    return observation(status(restore_drill={"result": "Recovered", "txID": "2.7"}))
+    marked = spec(restoreDrill={"source": {"volumeSnapshot": {"name": "monday"}}})
+    return observation(status(restore_drill={"result": "Recovered", "txID": "2.7"}), spec=marked)
 
 
 SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {

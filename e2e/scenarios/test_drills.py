@@ -126,7 +126,7 @@ def test_a_drill_reports_a_damaged_backup(network, user, bucket, tmp_path):
     files = (file for file in tmp_path.glob("**/bank/**/*") if file.is_file())
     largest = max(files, key=lambda file: file.stat().st_size)
     largest.write_bytes(largest.read_bytes()[::-1])
-    assert "damaged" in user.failure("bank", "--from-backup")["message"].lower()
+    assert "A stored file is corrupted" in user.failure("bank", "--from-backup")["message"]
 
 
 def test_a_drill_reports_an_image_that_cannot_recover(network, user, setting):
@@ -141,13 +141,13 @@ def test_a_drill_reports_an_image_that_cannot_recover(network, user, setting):
 def test_a_drill_reports_a_bucket_that_refuses_writes(network, user, bucket):
     bank = network(nodes=1, spec=ONE_NODE)
     bucket.allow("bank", READ)
-    schedule = stored("CCFBackupSchedule", bank, bucket, schedule="0 2 * * *")
+    schedule = stored("CCFBackupSchedule", bank, bucket, schedule="0 2 * * *", retention={"keepLast": 1})
     step = user.failure(user.manifest(bank.manifest(), schedule))
     assert (step["id"], step["message"].partition(":")[0]) == ("backup", "AccessDenied")
 
 
 def test_interrupted_and_killed_drills_are_cleaned_up_but_a_running_one_is_not(network, user):
-    manifest = user.manifest(network(nodes=1, spec={"pods": {"hostSpread": "Preferred"}}).manifest())
+    manifest = user.manifest(network(nodes=1, spec=ONE_NODE).manifest())
     with user.start(manifest) as killed:
         try:
             first = eventually("the twin has a volume", lambda: user.leftovers("pvc"), within=180)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -135,3 +135,12 @@ def test_an_archive_must_reach_the_last_transaction(archived, code):
 def test_a_copy_passes_only_with_the_result_recovered(status, code):
     with ends_with(code):
         verdicts.recovered_copy(NetworkStatus.model_validate(status), NOW)
+
+
+@pytest.mark.parametrize(("created", "age"), [(NOW - timedelta(hours=1), 3600), (None, None)])
+def test_a_recovered_copy_has_its_end_its_age_and_the_warning_of_the_restore(created, age):
+    backup = {"name": "archive/", "createdAt": created, "warning": "Records were deleted."}
+    status = NetworkStatus.model_validate({"restoreDrill": {"result": "Recovered", "txID": "2.9", "backup": backup}})
+    text, data = verdicts.recovered_copy(status, NOW)
+    assert text.endswith("Warning: Records were deleted.")
+    assert (data["txID"], data.get("ageSeconds"), data["warning"]) == ("2.9", age, backup["warning"])

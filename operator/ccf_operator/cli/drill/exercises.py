@@ -24,7 +24,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, clu
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.cluster.tolerant_reading import read_status
 from ccf_operator.cli.connections.cluster_access import open_session
-from ccf_operator.cli.display.formatting import sentence, shorten
+from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.drill import verdicts
 from ccf_operator.cli.drill.consortium import Consortium
 from ccf_operator.cli.drill.inventory import Inventory
@@ -180,7 +180,7 @@ class Exercises:
             if clock() - began > self.inventory.timeout:
                 raise Failure(Exit.CHECK_FAILED, f"The step timed out. {failure.why}", failure.fix)
             # The rest of an ordinary message asks for steps that the drill takes itself.
-            line = failure.why if failure.code is Exit.REFUSED else sentence(failure.why.partition(". ")[0])
+            line = failure.why if failure.code is Exit.REFUSED else "".join(failure.why.partition(". ")[:2]).strip()
             if clock() - began > waiting.QUIET_SECONDS and line not in shown:
                 shown.add(line)
                 self.out.print(Text(f"  {shorten(line)}", style="dim"), soft_wrap=True)

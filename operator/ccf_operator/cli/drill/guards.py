@@ -40,7 +40,7 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
         why = "You cannot list the namespace's ResourceQuotas or LimitRanges, so the drill could block a real recovery."
         raise Failure(Exit.UNSAFE, why, "Ask your cluster administrator for that permission.")
     [needs] = own.demands.values()
-    refuse_preemption(needs.stages[0][0], await kubectl.list("pods", labels.NODE))
+    refuse_preemption(needs.stages[0][0], await kubectl.list("pods", labels.NETWORK))
     if quotas := await kubectl.list("resourcequotas", ""):
         others = Checklist(cluster, Manifest(), now, route=route)
         checked = [section.network for section in await others.run(kubectl.namespace, None) if section.network]
@@ -48,13 +48,13 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
     return " ".join(found.message for found in failed)
 
 
-def refuse_preemption(pod: Object, nodes: Sequence[Object]) -> None:
-    """Raise Failure if the scheduler could evict one of the CCF `nodes` for the drill's admitted `pod`."""
+def refuse_preemption(pod: Object, others: Sequence[Object]) -> None:
+    """Raise Failure if the scheduler could evict one of the `others` for the drill's admitted `pod`."""
     spec = pod["spec"]
     if "priority" not in spec:
         why = "The API server did not admit a dry run of the drill's pods, so their priority is unknown."
         raise Failure(Exit.UNSAFE, why, "You need the permission to create pods. For details, run: kubectl ccf check")
-    lower = [node["metadata"]["name"] for node in nodes if node["spec"].get("priority", 0) < spec["priority"]]
+    lower = [raw["metadata"]["name"] for raw in others if raw["spec"].get("priority", 0) < spec["priority"]]
     if lower and spec.get("preemptionPolicy") != "Never":
         why = f"The drill's pods have priority {spec['priority']}, so they could preempt pod {lower[0]}."
         raise Failure(Exit.UNSAFE, why, "Choose a lower priority with --priority-class.")

@@ -11,6 +11,7 @@ from functools import partial
 from rich.console import Console
 from rich.text import Text
 
+from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.cli.cluster.kubectl import KubectlFailed, Object, cluster_failure
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.original import Original, restore_source
@@ -80,6 +81,8 @@ def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> P
         "Your application's endpoints, and your ledger. To test the ledger, use --from-backup.",
         f"Your constitution, members and agents. {_KEYS}",
     ]
+    if (mode := original.spec.get("recovery", {}).get("mode")) in (RecoveryMode.MANUAL, RecoveryMode.DISABLED):
+        untested.append(f"The recovery mode {mode}. The twin recovers automatically, but your network does not.")
     plan = Plan(steps, untested)
 
     def add_copy(kind: str, what: str, spec: Object, location: Object) -> None:

@@ -1,7 +1,7 @@
 """Decides from a status whether a step of a drill is complete.
 
 A step that is not complete raises Failure with its current cause. The code says for how long the drill retries:
-CHECK_FAILED is final, REFUSED probably needs a person and gets a short time, and any other gets the whole timeout.
+CHECK_FAILED is final, REFUSED probably needs a fix and gets a short time, and any other gets the whole timeout.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ccf_operator.api.health import HealthCondition
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import Actor
-from ccf_operator.api.restore_status import DrillResult
+from ccf_operator.api.restore_status import DrillResult, RestoredBackup
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.display.formatting import span
 from ccf_operator.cli.errors import Exit, Failure
@@ -70,9 +70,10 @@ def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str,
         fix = f"If the backup is damaged, create one under a new prefix now. If CCF failed: {_IMAGE}"
         raise Failure(Exit.CHECK_FAILED, drill.message or status.message, fix)
     text = f"CCF recovered the public ledger up to TxID {drill.tx_id}."
-    data: dict[str, object] = {"txID": str(drill.tx_id)}
-    if (backup := drill.backup) is not None and backup.created_at is not None:
+    backup = drill.backup or RestoredBackup()
+    data: dict[str, object] = {"txID": str(drill.tx_id), "backup": backup.name, "warning": backup.warning}
+    if backup.created_at is not None:
         age = now - backup.created_at
-        text += f" The source is {backup.name}, which is {span(age)} old. {backup.warning or ''}".rstrip()
-        data |= {"backup": backup.name, "ageSeconds": round(age.total_seconds())}
-    return text, data
+        text += f" Its source, {backup.name or 'a VolumeSnapshot'}, is {span(age)} old."
+        data["ageSeconds"] = round(age.total_seconds())
+    return f"{text} Warning: {backup.warning}" if backup.warning else text, data

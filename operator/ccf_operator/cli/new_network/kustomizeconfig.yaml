@@ -12,6 +12,9 @@ nameReference:
       - {group: ccf.dev, path: spec/restore/source/s3/certificateAuthority/configMapKeyRef/name}
       - {group: ccf.dev, path: spec/restore/source/azure/certificateAuthority/configMapKeyRef/name}
       - {group: ccf.dev, path: spec/restore/source/gcs/certificateAuthority/configMapKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/s3/certificateAuthority/configMapKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/azure/certificateAuthority/configMapKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/gcs/certificateAuthority/configMapKeyRef/name}
       - {group: ccf.dev, path: spec/confidential/securityPolicy/configMapKeyRef/name}
       - {group: ccf.dev, path: spec/pods/volumes/configMap/name}
       - {group: ccf.dev, path: spec/destination/s3/certificateAuthority/configMapKeyRef/name}
@@ -28,6 +31,13 @@ nameReference:
       - {group: ccf.dev, path: spec/restore/source/gcs/credentialsSecretRef/name}
       - {group: ccf.dev, path: spec/restore/source/gcs/certificateAuthority/secretKeyRef/name}
       - {group: ccf.dev, path: spec/restore/source/proxy/credentialsSecretRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/s3/credentialsSecretRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/s3/certificateAuthority/secretKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/azure/credentialsSecretRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/azure/certificateAuthority/secretKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/gcs/credentialsSecretRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/gcs/certificateAuthority/secretKeyRef/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/proxy/credentialsSecretRef/name}
       - {group: ccf.dev, path: spec/governance/operatorMember/secretRef/name}
       - {group: ccf.dev, path: spec/pods/sidecars/env/valueFrom/secretKeyRef/name}
       - {group: ccf.dev, path: spec/pods/volumes/secret/secretName}
@@ -43,6 +53,9 @@ nameReference:
       - {group: ccf.dev, path: spec/restore/source/s3/serviceAccountName}
       - {group: ccf.dev, path: spec/restore/source/azure/serviceAccountName}
       - {group: ccf.dev, path: spec/restore/source/gcs/serviceAccountName}
+      - {group: ccf.dev, path: spec/restoreDrill/source/s3/serviceAccountName}
+      - {group: ccf.dev, path: spec/restoreDrill/source/azure/serviceAccountName}
+      - {group: ccf.dev, path: spec/restoreDrill/source/gcs/serviceAccountName}
       - {group: ccf.dev, path: spec/pods/serviceAccountName}
       - {group: ccf.dev, path: spec/destination/s3/serviceAccountName}
       - {group: ccf.dev, path: spec/destination/azure/serviceAccountName}
@@ -50,10 +63,12 @@ nameReference:
   - kind: PersistentVolumeClaim
     fieldSpecs:
       - {group: ccf.dev, path: spec/restore/source/persistentVolumeClaim/claimName}
+      - {group: ccf.dev, path: spec/restoreDrill/source/persistentVolumeClaim/claimName}
       - {group: ccf.dev, path: spec/destination/persistentVolumeClaim/claimName}
   - kind: VolumeSnapshot
     fieldSpecs:
       - {group: ccf.dev, path: spec/restore/source/volumeSnapshot/name}
+      - {group: ccf.dev, path: spec/restoreDrill/source/volumeSnapshot/name}
   - kind: VolumeSnapshotClass
     fieldSpecs:
       - {group: ccf.dev, path: spec/recovery/snapshotBefore/className}

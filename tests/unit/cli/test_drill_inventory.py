@@ -164,7 +164,7 @@ def test_an_interrupted_cleanup_is_reported_and_can_be_continued(cluster, monkey
     monkeypatch.setattr(command, "check_cluster", AsyncMock(return_value=""))
     cluster.add("ccfnetwork", "bank", spec={"nodes": 3})
     monkeypatch.setattr(Exercises, "open", AsyncMock(side_effect=asyncio.CancelledError))
-    cluster.errors["get", "pvc"] = asyncio.CancelledError()
+    cluster.errors["get", "ccfrecoverydecision"] = asyncio.CancelledError()
 
     with pytest.raises(asyncio.CancelledError):
         run(["drill", "bank", "--namespace=prod", "--yes", "--output=json"])

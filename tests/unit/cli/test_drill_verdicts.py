@@ -18,7 +18,7 @@ from ccf_operator.cli.drill.consortium import Consortium
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import Inventory
 from ccf_operator.cli.drill.original import Original
-from ccf_operator.cli.drill.plan import plan_twin
+from ccf_operator.cli.drill.plan import plan_copy, plan_twin
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.quota import Demand
 from ccf_operator.member.records import Identity
@@ -144,3 +144,18 @@ def test_a_recovered_copy_has_its_end_its_age_and_the_warning_of_the_restore(cre
     text, data = verdicts.recovered_copy(status, NOW)
     assert text.endswith("Warning: Records were deleted.")
     assert (data["txID"], data.get("ageSeconds"), data["warning"]) == ("2.9", age, backup["warning"])
+
+
+@pytest.mark.parametrize(
+    ("modes", "writes", "reading"),
+    [([], False, Exit.NOT_FOUND), (["ReadWriteOnce"], False, Exit.DONE), (["ReadWriteMany"], True, Exit.DONE)],
+)
+def test_a_drill_never_ties_the_backup_pvc_to_a_host(modes, writes, reading):
+    location = {"persistentVolumeClaim": {"claimName": "kept"}, "prefix": "bank"}
+    claim = {"metadata": {"name": "kept"}, "status": {"accessModes": modes}}
+    original = Original("bank", "prod", {}, [{"kind": "CCFBackupSchedule", "spec": {"destination": location}}], [claim])
+    exercises = Exercises(Inventory(Kubectl(), "twin", 1), {"nodes": 3}, None, None, None)
+    plan = plan_twin(original, exercises, None)
+    assert (bool(plan.objects), "pvc://kept" in str(plan.untested)) == (writes, not writes)
+    with ends_with(reading):
+        plan_copy(original, {"source": location}, exercises)

@@ -209,7 +209,7 @@ async def _plan(
     if options.priority_class:
         spec["pods"]["priorityClassName"] = options.priority_class
     exercises = Exercises(inventory, spec, consortium, route, out)
-    plan = plan_copy(restore, exercises) if restore else plan_twin(original, exercises, options.prefix)
+    plan = plan_copy(original, restore, exercises) if restore else plan_twin(original, exercises, options.prefix)
     config_map = inventory.manifest("ConfigMap", inventory.name, data=constitution)
 
     async def check() -> str:
@@ -223,7 +223,7 @@ async def _plan(
 
     plan.steps.insert(0, Step("check", "Check the policies and quotas", check))
     if omitted:
-        plan.untested.append(f"Settings that could affect network {original.name}: {', '.join(omitted)}.")
+        plan.untested.append(f"Settings that the drill omits to protect {original.name}: {', '.join(omitted)}.")
     return plan, exercises
 
 

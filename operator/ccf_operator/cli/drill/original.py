@@ -22,6 +22,8 @@ class Original:
     namespace: str
     spec: Object
     related: Sequence[Object] = ()
+    claims: Sequence[Object] = ()
+    """The PVCs of the namespace."""
 
     @property
     def archive(self) -> Object | None:
@@ -37,6 +39,13 @@ class Original:
     def location_of(self, raw: Object) -> Object:
         """Return an object's destination with an explicit prefix, because the default depends on the network's name."""
         return self._with_prefix(raw["spec"]["destination"])
+
+    def access_modes(self, location: Object) -> Sequence[str] | None:
+        """Return the access modes of a location's PVC, which has none until it is bound. None for other storage."""
+        if (wanted := location.get("persistentVolumeClaim")) is None:
+            return None
+        claim = next((raw for raw in self.claims if raw["metadata"]["name"] == wanted["claimName"]), {})
+        return list(claim.get("status", {}).get("accessModes", ()))
 
     def newest_copy(self, *, skip_archive: bool) -> Object:
         """Return the `spec.restore` that reaches furthest in the ledger. Raises Failure if no location is known."""
@@ -81,7 +90,7 @@ async def read_original(kubectl: Kubectl, network: Object, planned: Sequence[Obj
     by_name = {(raw["kind"], raw["metadata"]["name"]): raw for raw in (*stored, *changed)}
     related = [raw for raw in by_name.values() if raw["spec"].get("network") == metadata["name"]]
     related.sort(key=lambda raw: raw["metadata"]["creationTimestamp"])
-    return Original(metadata["name"], metadata["namespace"], network["spec"], related)
+    return Original(metadata["name"], metadata["namespace"], network["spec"], related, await kubectl.list("pvc", ""))
 
 
 async def list_if_served(kubectl: Kubectl, kind: str, selector: str) -> list[Object]:

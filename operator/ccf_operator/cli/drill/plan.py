@@ -16,7 +16,7 @@ from ccf_operator.cli.cluster.kubectl import KubectlFailed, Object, cluster_fail
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.original import Original, restore_source
 from ccf_operator.cli.drill.twin import address, own_location
-from ccf_operator.cli.errors import Failure
+from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
@@ -47,8 +47,9 @@ class Step:
         except (Failure, KubectlFailed) as error:
             self.failure = error if isinstance(error, Failure) else cluster_failure(error)
             self.message = self.failure.why
+        finally:
+            self.seconds = round(time.monotonic() - began, 1)
         self.result = Result.FAILURE if self.failure else Result.PASS
-        self.seconds = round(time.monotonic() - began, 1)
         return self.failure is None
 
     def document(self) -> Object:
@@ -96,7 +97,10 @@ def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> P
         steps.append(Step(f"restore-{what}", title, partial(exercises.restore, restore)))
 
     for location in original.backup_locations:
-        add_copy(labels.BACKUP_KIND, "backup", {}, location)
+        if (modes := original.access_modes(location)) is None or "ReadWriteMany" in modes:
+            add_copy(labels.BACKUP_KIND, "backup", {}, location)
+        else:  # The twin could tie the volume to a host that the original's backups cannot use.
+            untested.append(f"Backups to {address(location)}, because the twin shares only a bound ReadWriteMany PVC.")
     if (archive := original.archive) is not None:
         add_copy(labels.ARCHIVE_KIND, "archive", archive["spec"], original.location_of(archive))
     if not original.backup_locations:
@@ -104,8 +108,12 @@ def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> P
     return plan
 
 
-def plan_copy(restore: Object, exercises: Exercises) -> Plan:
-    """Return the plan for a copy from a backup."""
+def plan_copy(original: Original, restore: Object, exercises: Exercises) -> Plan:
+    """Return the plan for a copy from a backup. Raises Failure rather than bind a PVC to an arbitrary host."""
+    if original.access_modes(restore["source"]) == []:
+        raise Failure(
+            Exit.NOT_FOUND, f"The PVC of {address(restore['source'])} is not bound.", "Create a backup first."
+        )
     what = "archive" if "archive" in restore else "newest backup"
     title = f"Recover the public ledger from the {what} in {address(restore['source'])}"
     untested = [f"Decryption of the private ledger, because the drill uses no recovery share. {_KEYS}"]

@@ -67,7 +67,9 @@ def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str,
     if drill is None or drill.result is DrillResult.RUNNING:
         raise network_problem(status)
     if drill.result is not DrillResult.RECOVERED:
-        fix = f"If the backup is damaged, create one under a new prefix now. If CCF failed: {_IMAGE}"
+        fix = "Create a backup now. If a stored file is damaged, use a new prefix, because backups share files."
+        if drill.backup is not None:
+            fix = "The backup is intact. Check that its pod can start, and that spec.image can recover a ledger."
         raise Failure(Exit.CHECK_FAILED, drill.message or status.message, fix)
     text = f"CCF recovered the public ledger up to TxID {drill.tx_id}."
     backup = drill.backup or RestoredBackup()

@@ -6,7 +6,13 @@ from ccf_operator.api.references import OBJECT_NAME_PATTERN
 from hack.kustomize_config import configuration, fields
 from pages import ROOT
 
-NAMED_BY_THE_OPERATOR = {"spec/restore/backup", "spec/rollout/replace", "spec/schedule/name", "spec/volume"}
+NAMED_BY_THE_OPERATOR = {
+    "spec/restore/backup",
+    "spec/restoreDrill/backup",
+    "spec/rollout/replace",
+    "spec/schedule/name",
+    "spec/volume",
+}
 
 
 def test_shipped_file_is_up_to_date():

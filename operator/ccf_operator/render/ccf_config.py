@@ -42,8 +42,17 @@ FOR_THE_OPERATOR = (OperatorFeature.SNAPSHOT_CREATE,)
 """The features of the operator interface. The operator triggers snapshots by time and to close a chunk for a backup."""
 
 DRILL_ENDPOINTS = (
-    "/node/(state|consensus|commit|version|ready/(app|gov)|quotes/self|service/previous_identity)",
-    "/node/network(/nodes|/removable_nodes)?",
+    "/node/state",
+    "/node/consensus",
+    "/node/commit",
+    "/node/version",
+    "/node/ready/app",
+    "/node/ready/gov",
+    "/node/quotes/self",
+    "/node/service/previous_identity",
+    "/node/network",
+    "/node/network/nodes",
+    "/node/network/removable_nodes",
 )
 """What the operator reads. A restore drill serves nothing else, so it takes no votes, shares or joining nodes."""
 

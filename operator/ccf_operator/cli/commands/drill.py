@@ -11,36 +11,31 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.table import Table
-from rich.text import Text
 
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.manifest_file import read_objects
 from ccf_operator.cli.arguments.options import Connectivity, Output, on_cluster
-from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.cluster.connectivity import Route
-from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
-from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.cluster.waiting import cancelled_by_termination
 from ccf_operator.cli.commands.report import collect_report, write_archive
 from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import Format
-from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
+from ccf_operator.cli.display.output import message_console
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.drill.consortium import new_consortium
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.guards import check_cluster
 from ccf_operator.cli.drill.inventory import Inventory, abandoned_drills, another_drill, find_drills, new_name
-from ccf_operator.cli.drill.original import Original, read_original
+from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.drill.plan import Plan, Step, plan_copy, plan_twin
+from ccf_operator.cli.drill.reading import find_original
 from ccf_operator.cli.drill.twin import twin_spec
+from ccf_operator.cli.drill.view import print_list, show_result
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.new_network.options import read_constitution
 from ccf_operator.cli.preflight.findings import Result
-from ccf_operator.cli.preflight.manifest import parse_manifest
 from ccf_operator.cli.preflight.reads import current_namespace
-from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 
 _TIMEOUT = 600
@@ -100,7 +95,7 @@ async def drill(
 
     The command creates a twin with the same image, storage and pod settings, its own member and an empty ledger. It
     replaces a node, loses the quorum, and restores backups. With --from-backup, it instead recovers the public ledger
-    of your newest backup, in a copy that nobody can open.
+    of your newest backup, in a copy that cannot be opened.
 
     The command shows its plan and prompts first. It deletes what it created, and lists what remains. If a step fails,
     it writes a report to the current directory, and the exit code is 10.
@@ -108,7 +103,7 @@ async def drill(
     _check_usage(name, options, clean_up=clean_up)
     out = message_console(output)
     seconds = seconds or (_COPY_TIMEOUT if options.from_backup else _TIMEOUT)
-    original = None if clean_up else await _read(kubectl, name, options.filename)
+    original = None if clean_up else await find_original(kubectl, name, options.filename)
     kubectl = kubectl.within(original.namespace if original else await current_namespace(kubectl))
     inventory, earlier = Inventory(kubectl, new_name(), seconds), await find_drills(kubectl)
     plan, exercises = Plan([], []), None
@@ -131,8 +126,8 @@ async def drill(
         plan.steps.insert(0, Step("clean-up-earlier", f"Delete {', '.join(earlier)}, if abandoned", delete_earlier))
     last = [Step("clean-up", "Delete the drill's objects", lambda: delete(inventory))] if exercises else []
     if steps := plan.steps + last:
-        _print_list(out, f"Plan of {inventory.name} in namespace {kubectl.namespace}", [step.title for step in steps])
-        _print_list(out, "Not tested", plan.untested)
+        print_list(out, f"Plan of {inventory.name} in namespace {kubectl.namespace}", [step.title for step in steps])
+        print_list(out, "Not tested", plan.untested)
         confirm("Continue?", "You declined, so nothing was changed.", skip_prompt=yes)
     try:
         with cancelled_by_termination(), inventory.heartbeat():
@@ -156,7 +151,7 @@ async def drill(
             "remaining": remaining,
             "report": report,
         }
-        _show_result(out, result, output)
+        show_result(out, result, output)
     if failure := next((step.failure for step in steps if step.failure), None):
         raise failure
 
@@ -170,30 +165,6 @@ def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> 
         raise Failure(Exit.USAGE, "--from-backup writes nothing to the storage.", "Remove --prefix.")
     if options.skip_archive and not options.from_backup:
         raise Failure(Exit.USAGE, "--skip-archive requires --from-backup.", "Add --from-backup.")
-
-
-async def _read(kubectl: Kubectl, name: str | None, file: Path | None) -> Original:
-    if file is None:
-        found = await load(kubectl, name or "")
-        return await read_original(kubectl, {"metadata": found.metadata, "spec": found.spec}, ())
-    objects, namespace = read_objects(file), await current_namespace(kubectl)
-    manifest = parse_manifest(objects, name_of(file), namespace, enforced=kubectl.namespace is not None)
-    networks = [raw for raw in manifest.networks if name in (None, raw["metadata"]["name"])]
-    if len(networks) != 1:
-        why = f"{name_of(file)} contains {len(networks)} CCFNetworks{f' named {name!r}' if name else ''}."
-        raise Failure(Exit.USAGE, why, "Name one network of the manifest.")
-    kubectl = kubectl.within(namespace := networks[0]["metadata"]["namespace"])
-    kinds = (labels.SCHEDULE_KIND, labels.ARCHIVE_KIND)
-    planned = [await _validated(kubectl, raw) for kind in kinds for raw in manifest.of_kind(kind, namespace).values()]
-    return await read_original(kubectl, await _validated(kubectl, networks[0]), planned)
-
-
-async def _validated(kubectl: Kubectl, raw: Object) -> Object:
-    """Return an object with the API server's defaults. The dry run uses another name, in case the object exists."""
-    renamed = json.dumps(raw | {"metadata": {"name": new_name()}})
-    found: Object = json.loads(await kubectl.run("create", "--dry-run=server", "-f", "-", "-o", "json", stdin=renamed))
-    found["metadata"]["name"] = raw["metadata"]["name"]
-    return found
 
 
 async def _plan(
@@ -239,22 +210,3 @@ async def _write_report(exercises: Exercises, steps: Sequence[Step]) -> str | No
         warn(failure.why)
         return None
     return str(file)
-
-
-def _show_result(out: Console, result: Object, output: Format) -> None:
-    if output is not Format.TEXT:
-        write(result, output)
-        return
-    table = Table("Step", "Time", "Result", "Details", box=None)
-    for step in result["steps"]:
-        table.add_row(step["id"], f"{step['seconds']:.0f} s", step["result"], Text(step["message"], overflow="fold"))
-    print_sections(out, titled("Results", table) if result["steps"] else "No drill has left objects here.")
-    _print_list(out, "Not tested", result["untested"])
-    _print_list(out, "These remain, and can cost money until you delete them", result["remaining"])
-    if result["report"]:
-        out.print(f"Review {result['report']}, and attach it if you report a bug.", soft_wrap=True)
-
-
-def _print_list(out: Console, title: str, items: Sequence[str]) -> None:
-    if items:
-        print_sections(out, titled(title, *(marked("-", item) for item in items)))

@@ -66,8 +66,9 @@ def test_manifest_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(b
         # The demo refuses the CRD of a release without the governance Service.
         kubectl.run("label", "namespace", "ccf-demo", f"{manifests.LABEL}={manifests.OWNER}")
         kubectl.run("delete", "deployment", "ccf-operator")
-        services = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/services"
-        patch = json.dumps([{"op": "remove", "path": services}])
+        spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec"
+        removed = ("properties/services", "x-kubernetes-validations")  # A rule names the field.
+        patch = json.dumps([{"op": "remove", "path": f"{spec}/{path}"} for path in removed])
         kubectl.run("patch", "crd", existing_cluster.NETWORKS, "--type=json", "--patch", patch)
         with pytest.raises(NotReady, match=existing_cluster.NETWORKS):
             existing_cluster.install(target, variables, screen, print)

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from ccf_operator.api.archive import CCFArchiveStatus
 from ccf_operator.api.backup import CCFBackupStatus
+from ccf_operator.api.crd import INITIAL_STATUS
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.drill import guards, verdicts
@@ -159,3 +160,8 @@ def test_a_drill_never_ties_the_backup_pvc_to_a_host(modes, writes, reading):
     assert (bool(plan.objects), "pvc://kept" in str(plan.untested)) == (writes, not writes)
     with ends_with(reading):
         plan_copy(original, {"source": location}, exercises)
+
+
+def test_a_copy_waits_while_it_has_only_the_default_status_of_the_crd():
+    with ends_with(Exit.NOT_NOW):
+        verdicts.recovered_copy(NetworkStatus.model_validate(INITIAL_STATUS), NOW)

@@ -62,7 +62,7 @@ def _storage_problem(status: CCFBackupStatus | CCFArchiveStatus) -> Failure:
 
 def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str, object]]:
     """Return what CCF recovered from a backup, as a sentence and as data. Raises Failure until it has."""
-    if (drill := status.restore_drill) is None and status.observed_generation is not None:
+    if (drill := status.restore_drill) is None and (status.observed_generation or 0) > 0:
         raise Failure(Exit.CHECK_FAILED, "The operator does not support this drill.", "Upgrade the operator.")
     if drill is None or drill.result is DrillResult.RUNNING:
         raise network_problem(status)

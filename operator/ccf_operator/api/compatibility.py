@@ -55,14 +55,14 @@ In a status that has one of them, an old field is only a copy. It must not bring
 """
 
 _OF_A_DRILL = ("service", "volumes", "nodes", "attempt", "adopted", "configuration", "highWaterMark", "counters")
-"""The fields that a restore drill stores in `restoreDrill.state`. An earlier operator would continue the recovery."""
+"""The fields that a restore drill stores in `restoreDrill.state`. Version 0.3.0 would continue the recovery."""
 
 
 def to_stored(status: Json) -> Json:
     """Return what the operator stores for a serialised status. `from_stored` reverses it."""
     if "restoreDrill" in status:
         state = json.dumps({name: status[name] for name in _OF_A_DRILL if name in status})
-        status = {name: value for name, value in status.items() if name not in _OF_A_DRILL}
+        status = _without(status, *_OF_A_DRILL)
         status["restoreDrill"] = {**status["restoreDrill"], "state": state}
     return _update(_add_placeholders(with_deprecated_fields(status)), ("attempt",), _hide_surpassed)
 
@@ -227,7 +227,7 @@ def _show_surpassed(attempt: Json) -> Json:
 
 
 def _add_placeholders(status: Json) -> Json:
-    """Released plugins pin only the volume of a candidate, so list the other volumes while a person has the choice.
+    """Released plugins pin only the volume of a candidate, so list the other volumes during a manual approval.
 
     After a rollback, the operator takes a placeholder for a new candidate, and starts it.
     """

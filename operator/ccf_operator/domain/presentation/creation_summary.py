@@ -84,7 +84,9 @@ def drill_finished(context: ReadOnlyContext) -> Message:
     result = drill.message or f"CCF recovered the public ledger up to TxID {drill.tx_id}."
     objects = f"ccfnetwork/{context.name}", f"pvc/{names.restored_volume(context.name, context.uid)}"
     step = Step("Delete the drill and its copy of the ledger:", commands_for(context).kubectl("delete", *objects))
-    return Message(f"The restore drill has ended. {result}").with_advice(for_person(ActionKind.RECREATE_NETWORK, step))
+    return Message(f"The restore drill has finished. {result}").with_advice(
+        for_person(ActionKind.RECREATE_NETWORK, step)
+    )
 
 
 def first_node_retried(first: NodeRecord) -> Message:

@@ -28,7 +28,9 @@ elif words[0] == "get" and words[2].startswith("-"):
 elif words[0] == "get":
     file = root / f"{{words[1].split('.')[0]}}-{{words[2]}}.json"
     print(file.read_text() if file.exists() else "", end="")
-elif words == ["config", "view", "--output=json"]:
+elif words[0] == "config" and (root / "kubeconfig.json").exists():
+    print((root / "kubeconfig.json").read_text())
+elif words[:3] == ["config", "view", "--output=json"]:
     contexts = [dict(name="test", context=dict(namespace="ccf"))]
     print(json.dumps({{"current-context": "test", "contexts": contexts}}))
 elif words[0] == "create":

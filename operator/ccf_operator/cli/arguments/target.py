@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
+import json
+import os
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -12,6 +15,12 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model.command_lines import plugin_command, shell_words
 
 FIND_NODE_IDS = "Ask the cluster administrator for the IDs. They are in status.nodes of the CCFNetwork."
+_LOCAL_SERVER = re.compile(r"https://(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1\]):\d+")
+
+
+def digest(value: object) -> str:
+    """Return a hash of a JSON value, for use in a file name."""
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:32]
 
 
 @dataclass(frozen=True)
@@ -32,6 +41,27 @@ class Target:
     def label(self) -> str:
         """Return the name of the network, or else the URL."""
         return self.name or self.url or ""
+
+    async def identify(self) -> dict[str, str]:
+        """Return the network's cluster, namespace and name, or else its URL. Raises Failure or KubectlFailed.
+
+        An address identifies a cluster, so its CA can be rotated. Local clusters and tunnels change and share their
+        ports, so their CA identifies them instead, with their name because minikube's clusters share a CA.
+        """
+        if self.url is not None:
+            return {"url": self.url.removesuffix(":443")}
+        config = json.loads(await self.kubectl.config)
+        contexts = {entry["name"]: entry["context"] for entry in config.get("contexts") or ()}
+        clusters = {entry["name"]: entry["cluster"] for entry in config.get("clusters") or ()}
+        context = contexts.get(self.kubectl.context or config.get("current-context"), {})
+        cluster = clusters.get(context.get("cluster"), {})
+        server = cluster.get("server", "").rstrip("/").removesuffix(":443")
+        ca_file = cluster.get("certificate-authority", "")
+        authority = ca_file if os.path.isabs(ca_file) else cluster.get("certificate-authority-data")
+        if authority and _LOCAL_SERVER.fullmatch(server):
+            server = f"{context['cluster']}-{digest(authority)}"
+        namespace = self.kubectl.namespace or context.get("namespace") or "default"
+        return {"cluster": server, "namespace": namespace, "name": self.label}
 
     def command(self, verb: str, *arguments: str) -> str:
         """Return a plugin command for the same service. `verb` can include a group, as in `prepare open`."""

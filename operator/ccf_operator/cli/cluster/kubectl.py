@@ -11,6 +11,7 @@ import sys
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from ccf_operator.cli.errors import Exit, Failure
@@ -40,6 +41,11 @@ class Kubectl:
         """Return the flags that select the cluster and the namespace. Suggested commands include them too."""
         named = {"--kubeconfig": self.kubeconfig, "--context": self.context, "--namespace": self.namespace}
         return [part for flag, value in named.items() if value is not None for part in (flag, value)]
+
+    @cached_property
+    def config(self) -> asyncio.Task[str]:
+        """Read the kubeconfig as JSON, only once. It contains credentials, because only --raw shows a cluster's CA."""
+        return asyncio.create_task(self.run("config", "view", "--output=json", "--raw"))
 
     def within(self, namespace: str) -> Kubectl:
         """Return a copy that uses the given namespace."""

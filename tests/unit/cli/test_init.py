@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.governance.proposal_file import read_proposal
 from ccf_operator.domain.spec_references import resolve
 from unit.cli.kubectl_stub import stub
 
@@ -62,6 +64,27 @@ def test_operator_member_gets_the_flag_that_the_constitution_reads():
     assert written_network()[0].members[-1].data == {"isOperator": True}
 
 
+def test_constitution_that_needs_no_votes_gets_a_warning_in_init_and_in_a_proposal(capsys):
+    rules = voting_rules.constitution("true", "true") + "export function apply(proposal, id) {}"
+    Path("rules.js").write_text(rules)
+    action = {"name": "set_constitution", "args": {"constitution": rules}}
+    Path("proposal.json").write_text(json.dumps({"actions": [action]}))
+    assert run([*INIT, "--constitution=rules.js"]) == Exit.DONE
+    assert "without a vote" in capsys.readouterr().err
+    read_proposal(Path("proposal.json"))
+    assert "without a vote" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("second", "kind"), [("old.pem", "signing"), ("b_cert.pem,a_enc_pubk.pem", "encryption")])
+def test_two_members_with_one_key_are_refused(second, kind, capsys):
+    ensure_signing_key(Path(), "a").public.rename("old.pem")
+    ensure_signing_key(Path(), "a")
+    ensure_signing_key(Path(), "b")
+    ensure_encryption_key(Path(), "a")
+    assert run([*INIT, "--member=a=a_cert.pem,a_enc_pubk.pem", f"--member=b={second}"]) == Exit.USAGE
+    assert f"same {kind} key" in capsys.readouterr().err
+
+
 def test_private_key_in_a_supplied_certificate_file_is_not_copied():
     pair, encryption = ensure_signing_key(Path("own"), "alice"), ensure_encryption_key(Path("own"), "alice")
     Path("both.pem").write_text(pair.private.read_text() + pair.public.read_text())
@@ -100,6 +123,14 @@ def test_generated_files_work_with_the_next_commands(capsys):
     assert "no key for user carl" in capsys.readouterr().err
 
 
+def test_repeated_command_keeps_the_constitution_of_another_release(capsys):
+    assert run(INIT) == Exit.DONE
+    script = Path("bank/constitution/application.js")
+    script.write_text("// Another release\n" + script.read_text())
+    assert run(INIT) == Exit.DONE
+    assert "Keeping the constitution" in capsys.readouterr().err
+
+
 def test_existing_manifest_is_not_replaced():
     assert run(INIT) == Exit.DONE
     before = files()
@@ -134,6 +165,9 @@ def test_names_that_kubectl_would_not_read_as_strings_are_quoted(name):
         ([*INIT, "--image=a b"], "spec.image"),
         ([*INIT, "--nodes=0"], "spec.nodes"),
         ([*INIT, "--storage-class=A_"], "storageClassName"),
+        ([*INIT, "--image-pull-secret=a b"], "lower-case letters"),
+        ([*INIT, "--constitution=my rules.js"], "'my rules.js' as a ConfigMap key"),
+        ([*INIT, "--constitution=..rules.js"], "'..rules.js' as a ConfigMap key"),
         ([*INIT, "--recovery-threshold=2"], "the members hold 1"),
         ([*INIT, "--member=a_cert.pem"], "NAME=CERT_FILE"),
         ([*INIT, "--member=a="], "NAME=CERT_FILE"),
@@ -176,5 +210,5 @@ def test_create_does_not_change_the_objects_of_another_network(kubectl, kind, na
     kubectl.put("pods", operator)
     kubectl.put(kind, {"metadata": {"name": name}, "data": {"other": ""}})
     assert run([*CREATE, "--dev"]) == Exit.REFUSED
-    assert all("get" in call for call in kubectl.calls())
+    assert all("get" in call or "view" in call for call in kubectl.calls())
     assert not Path("bank").exists()

@@ -11,6 +11,7 @@ from typing import Any
 import yaml
 from pydantic import ValidationError
 
+from ccf_operator.api.cel_rules import PATTERNS
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
 from ccf_operator.cli.errors import Exit, Failure
@@ -77,6 +78,8 @@ def parse_spec(raw: Any, name: str, code: Exit, fix: str) -> CCFNetworkSpec:
         unknown = [one for one in error.errors() if one["type"] == "extra_forbidden"]
         first = (unknown or error.errors())[0]
         problem = "the field is unknown" if unknown else first["msg"]
+        if advice := PATTERNS.get(first.get("ctx", {}).get("pattern", "")):
+            problem = f"the value is not valid. {advice}"
         field = ".".join(map(str, ("spec", *first["loc"])))
         raise Failure(code, f"Cannot read {field} of CCFNetwork {name}: {problem}", fix) from error
 

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
+from contextlib import suppress
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, TypeVar
 
 from pydantic import AfterValidator, BaseModel, ValidationError
 from pydantic.alias_generators import to_camel
 
 from ccf_operator.cli.arguments.key_files import config_directory, writing_to
-from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.arguments.target import Target, digest
 from ccf_operator.cli.arguments.user_files import read_bytes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.member.durable_files import replace_file
-from ccf_operator.model.stored_formats import SAVED_KEYS, NewerFormat
+from ccf_operator.model.stored_formats import SAVED_KEYS, NewerFormat, StoredFormat
 
+_Record = TypeVar("_Record", bound=BaseModel)
 _AbsolutePath = Annotated[Path, AfterValidator(lambda path: path.absolute())]
 
 
@@ -37,7 +38,7 @@ class UserFiles(BaseModel):
 
 
 class SavedKeys(BaseModel):
-    """Defines the stored format. `network` holds a context, a namespace and a name, or else a URL."""
+    """Defines the stored format. `network` holds a context, a cluster, a namespace and a name, or else a URL."""
 
     version: int = SAVED_KEYS.version
     network: dict[str, str] = {}
@@ -49,7 +50,7 @@ async def load(target: Target) -> SavedKeys:
     """Return the saved paths, if any. Raises Failure if the file is invalid."""
     if not _directory().is_dir():  # This saves a kubectl call.
         return SavedKeys()
-    return _read(await _network(target))
+    return _read(await _network(target), await _context_names(target))
 
 
 async def complete_member(target: Target, given: dict[str, Path | None]) -> dict[str, Path | None]:
@@ -83,39 +84,62 @@ async def save_user(target: Target, cert: Path, key: Path) -> None:
 
 async def forget(target: Target) -> None:
     """Delete the saved paths, but not the files that they name. Raises Failure."""
-    file = _file(await _network(target))
-    with writing_to(file.parent):
-        file.unlink(missing_ok=True)
+    network = await _network(target)
+    with writing_to(_directory()):
+        _write(SavedKeys(network=network))  # An empty record also hides the files that `_read` falls back to.
+
+
+def read_record(file: Path, model: type[_Record], stored: StoredFormat) -> _Record | None:
+    """Return a record about keys, or None if the file does not exist. Raises Failure if it is invalid."""
+    if not os.path.lexists(file):
+        return None
+    content = read_bytes(file, f"the {stored.name}")
+    try:
+        stored.check_json(content, str(file))
+        return model.model_validate_json(content)
+    except NewerFormat as error:
+        raise Failure(Exit.USAGE, str(error), "Until then, name your key files with options.") from error
+    except ValidationError:
+        raise Failure(Exit.USAGE, f"{file} is damaged.", "Delete it. It contains no keys.") from None
 
 
 async def _update(target: Target, **changes: BaseModel) -> None:
     network = await _network(target)
+    contexts = await _context_names(target)
     with writing_to(_directory()):
-        replace_file(_file(network), _read(network).model_copy(update=changes).model_dump_json(indent=2).encode())
+        _write(_read(network, contexts).model_copy(update={"network": network, **changes}))
 
 
-def _read(network: dict[str, str]) -> SavedKeys:
-    if not os.path.lexists(file := _file(network)):
-        return SavedKeys(network=network)
-    content = read_bytes(file, "the saved key paths")
-    try:
-        SAVED_KEYS.check_json(content, str(file))
-        return SavedKeys.model_validate_json(content)
-    except NewerFormat as error:
-        raise Failure(Exit.USAGE, str(error), "Until then, name your key files with options.") from error
-    except ValidationError:
-        raise Failure(Exit.USAGE, f"{file} is damaged.", "Delete it, and save the paths again.") from None
+def _write(saved: SavedKeys) -> None:
+    replace_file(_file(saved.network), saved.model_dump_json(indent=2).encode())
+
+
+def _read(network: dict[str, str], contexts: set[str]) -> SavedKeys:
+    """Return the network's record, or else that of release 0.3.0, or else that of a context that was renamed."""
+    for file in (_file(network), _shared_file(network)):
+        if (saved := read_record(file, SavedKeys, SAVED_KEYS)) and saved.network.items() <= network.items():
+            return saved
+    for file in sorted(_directory().glob("*.json"), key=os.path.getmtime, reverse=True):
+        with suppress(Failure):
+            saved = read_record(file, SavedKeys, SAVED_KEYS) or SavedKeys()
+            context = saved.network.get("context", "")
+            if context not in contexts and saved.network == network | {"context": context}:
+                return saved
+    return SavedKeys()
 
 
 async def _network(target: Target) -> dict[str, str]:
-    """Identify a network in the same way whether flags or the kubeconfig select its context and namespace."""
-    if target.url is not None:
-        return {"url": target.url.removesuffix(":443")}
-    config = json.loads(await target.kubectl.run("config", "view", "--output=json"))
-    context = target.kubectl.context or config.get("current-context", "")
-    namespaces = {one["name"]: one["context"].get("namespace") for one in config.get("contexts") or ()}
-    namespace = target.kubectl.namespace or namespaces.get(context) or "default"
-    return {"context": context, "namespace": namespace, "name": target.label}
+    """Add the context to the network's identity, because two contexts of a cluster can belong to two members."""
+    network = await target.identify()
+    if target.url is None:
+        config = json.loads(await target.kubectl.config)
+        network["context"] = target.kubectl.context or config.get("current-context", "")
+    return network
+
+
+async def _context_names(target: Target) -> set[str]:
+    config = json.loads(await target.kubectl.config) if target.url is None else {}
+    return {entry["name"] for entry in config.get("contexts") or ()}
 
 
 def _directory() -> Path:
@@ -123,4 +147,14 @@ def _directory() -> Path:
 
 
 def _file(network: dict[str, str]) -> Path:
-    return _directory() / f"{hashlib.sha256(json.dumps(network, sort_keys=True).encode()).hexdigest()[:32]}.json"
+    """Prefer the file that release 0.3.0 also uses, unless it may belong to another cluster."""
+    own = _directory() / f"{digest(network)}.json"
+    with suppress(Failure):
+        shared = read_record(_shared_file(network), SavedKeys, SAVED_KEYS)
+        if shared is not None and shared.network != network:
+            return own
+    return own if own.exists() else _shared_file(network)
+
+
+def _shared_file(network: dict[str, str]) -> Path:
+    return _directory() / f"{digest({field: network[field] for field in network if field != 'cluster'})}.json"

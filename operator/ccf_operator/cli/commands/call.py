@@ -85,7 +85,7 @@ async def call(
     """
     if anonymous and identity != UserOptions():
         raise Failure(Exit.USAGE, "You cannot specify both --anonymous and a user.", "Omit one of them.")
-    request, user = _request(method, path, headers or [], data, timeout), identity.files(target)
+    request, user = _request(method, path, headers or [], data, timeout), await identity.files(target)
     context = tls_context(None if anonymous else user or (await saved_keys.load(target)).user)
     service = load_service_certificate(known_service) if known_service is not None else None
     async with routes(target.kubectl, connectivity) as open_routes:

@@ -11,8 +11,8 @@ from typing import Annotated
 import typer
 
 from ccf_operator.ccf.governance.parsing import parse_members
-from ccf_operator.cli.arguments import saved_keys
-from ccf_operator.cli.arguments.key_files import encryption_key_paths, key_directory, signing_key_paths
+from ccf_operator.cli.arguments import key_owners, saved_keys
+from ccf_operator.cli.arguments.key_files import encryption_key_paths, signing_key_paths
 from ccf_operator.cli.arguments.options import Certificate, EncryptionKey, Key, Output, ServiceOptions, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_options import UserOptions
@@ -23,6 +23,7 @@ from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_key, load_member, parse_certificate
+from ccf_operator.cli.governance.participants import read_certificate
 from ccf_operator.cli.governance.proposal_messages import encrypted_share
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.governance_checks import why_not_active
@@ -30,8 +31,8 @@ from ccf_operator.member.keys import KeyFailure, Keys, Operation, file_decrypter
 
 keys = typer.Typer(
     no_args_is_help=True,
-    help="Save the paths of your key files, and test your keys.\n\nThe paths apply to one network in one context and "
-    "namespace, or to one URL. Options and environment variables override them.",
+    help="Save the paths of your key files, and test your keys.\n\nThe paths apply to one network in one cluster, "
+    "context and namespace, or to one URL. Options and environment variables override them.",
 )
 
 
@@ -52,11 +53,11 @@ async def save(
 
     --cert and --member replace all saved paths of the member. The command checks the files, and does not copy them.
     """
-    user = identity.files(target)
+    user = await identity.files(target)
     if member is not None:
         if cert or key or enc_key:
             raise Failure(Exit.USAGE, "You cannot specify both --member and a member's files.", "Omit one of them.")
-        directory = key_directory(target.name)
+        directory = await key_owners.find(target, key_owners.Role.MEMBER, member)
         pair = signing_key_paths(directory, member)
         cert, key, enc_key = pair.public, pair.private, encryption_key_paths(directory, member).private
     if cert is None and (key or enc_key or user is None):
@@ -68,8 +69,9 @@ async def save(
     if enc_key is not None:
         load_encryption_key(enc_key)
     if cert is not None:
-        load_certificate(cert)
-        if key is not None:
+        if key is None:
+            parse_certificate(read_certificate(cert), str(cert))
+        else:
             load_member(cert, key)
         await saved_keys.save_member(target, cert, key, enc_key)
     if user is not None:

@@ -13,7 +13,7 @@ from rich.text import Text
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.arguments import saved_keys
-from ccf_operator.cli.arguments.key_files import encryption_key_paths, key_directory, signing_key_paths
+from ccf_operator.cli.arguments.key_files import KeyPair, encryption_key_paths, signing_key_paths
 from ccf_operator.cli.arguments.options import Connectivity, ServiceOptions, SigningOptions, WaitSeconds, on_cluster
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.connectivity import Route
@@ -39,20 +39,22 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
     """Write the files of a new network, ready for Git.
 
     The directory contains the manifest, the constitution, the members' public files and a kustomization. Generated
-    private keys stay outside it, in ~/.config/kubectl-ccf/keys. The command reuses keys that are already there, never
-    replaces a file, and does not connect to the cluster.
+    private keys stay outside it, in ~/.config/kubectl-ccf/keys. Each cluster and namespace gets its own keys. The
+    command reports the keys that it reuses, never replaces a file, and does not connect to the cluster.
     """
     requested = read_blueprint(name, kubectl.namespace, options)
     directory, out = options.directory or Path(name), console()
-    write_directory(with_generated_keys(requested, directory), directory)
-    _show_files(out, requested, directory)
+    blueprint = await with_generated_keys(Target(kubectl, name), requested, directory)
+    write_directory(blueprint, directory)
+    _show_files(out, blueprint, directory)
     if not options.dev and requested.threshold == requested.shares:
         warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
     if kubectl.namespace is not None:
         command = kubectl_command("create", "namespace", kubectl.namespace)
         _suggest(out, "Create the namespace, unless it exists:", command)
     if requested.operator is not None:
-        pair, secret = signing_key_paths(key_directory(name), requested.operator.name), requested.operator_secret
+        pair = signing_key_paths(blueprint.key_directories[requested.operator.name], requested.operator.name)
+        secret = requested.operator_secret
         create_secret = ("create", "secret", "tls", secret, f"--cert={pair.public}", f"--key={pair.private}")
         _suggest(
             out,
@@ -94,14 +96,15 @@ async def create(
             "Add --dev, and give --member only names. For production, run: kubectl ccf init --help",
         )
     out = console()
-    await _apply(out, kubectl, requested, options.directory or Path(name))
-    target, keys = Target(kubectl, name), key_directory(name)
+    target = Target(kubectl, name)
+    keys = (await _apply(out, target, requested, options.directory or Path(name))).key_directories
     voters = [member.name for member in requested.members if not member.is_operator]
-    first = signing_key_paths(keys, voters[0])
-    await saved_keys.save_member(target, first.public, first.private, encryption_key_paths(keys, voters[0]).private)
+    pairs = [signing_key_paths(keys[voter], voter) for voter in voters]
+    encryption = encryption_key_paths(keys[voters[0]], voters[0])
+    await saved_keys.save_member(target, pairs[0].public, pairs[0].private, encryption.private)
     progress = Progress(kubectl, name, out, seconds)
     if (await progress.until("the nodes to start", has_started)).phase is Phase.AWAITING_OPEN:
-        await _open(target, voters, ServiceOptions(connectivity=connectivity))
+        await _open(target, pairs, ServiceOptions(connectivity=connectivity))
     status = await progress.until("the service to open", is_serving)
     out.print(Text.assemble(("✓ ", "good"), f"Network {name} is open with {status.ready_nodes} nodes ready."))
     _suggest(out, "To deploy an application, run:", plugin_command("app", "deploy", name, "DIRECTORY"))
@@ -118,32 +121,33 @@ def has_started(status: NetworkStatus) -> bool:
     return kind is ActionKind.OPEN_SERVICE or status.service.opened_at is not None
 
 
-async def _apply(out: Console, kubectl: Kubectl, requested: Blueprint, directory: Path) -> None:
-    namespace = await current_namespace(kubectl)
-    kubectl = kubectl.within(namespace)
+async def _apply(out: Console, target: Target, requested: Blueprint, directory: Path) -> Blueprint:
+    namespace = await current_namespace(target.kubectl)
+    kubectl = target.kubectl.within(namespace)
     await applying.refuse_other_network(kubectl, requested)
     operators = await applying.require_operator(kubectl, namespace) if requested.operator is not None else []
-    blueprint = with_generated_keys(requested, directory)
+    blueprint = await with_generated_keys(target, requested, directory)
     await applying.refuse_other_data(kubectl, blueprint)
     write_directory(blueprint, directory)
-    _show_files(out, requested, directory)
+    _show_files(out, blueprint, directory)
     for account in sorted({pod.user for pod in operators}):
         out.print(f"Allowing {account} to read Secret {blueprint.operator_secret}.", soft_wrap=True)
     out.print(Text((await applying.apply(kubectl, blueprint, directory, operators)).strip()), soft_wrap=True)
+    return blueprint
 
 
-async def _open(target: Target, voters: Sequence[str], service: ServiceOptions) -> None:
-    pairs = [signing_key_paths(key_directory(target.label), name) for name in voters]
+async def _open(target: Target, pairs: Sequence[KeyPair], service: ServiceOptions) -> None:
     for build in (member_actions.build_ack, proposal_messages.open_service):
         for pair in pairs:
             signing = SigningOptions(pair.public, pair.private, yes=True)
             await sign(target, build, lambda _, session: session.require_safe(), signing, service)
 
 
-def _show_files(out: Console, requested: Blueprint, directory: Path) -> None:
+def _show_files(out: Console, blueprint: Blueprint, directory: Path) -> None:
     out.print(Text(f"The files of the network are in {directory}. They contain no private keys."), soft_wrap=True)
-    if generated := [member.name for member in requested.members if not member.certificate]:
-        where = f"The private keys of {', '.join(generated)} are in {key_directory(requested.name)}."
+    for keys in dict.fromkeys(blueprint.key_directories.values()):
+        names = [name for name, place in blueprint.key_directories.items() if place == keys]
+        where = f"The private keys of {', '.join(names)} are in {keys}."
         out.print(Text(f"{where} Back them up, because a recovery needs them."), soft_wrap=True)
 
 

@@ -18,6 +18,7 @@ from ccf_operator.ccf.states import VotingState
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.constitution.sample_service import JOINER, NODE, PROPOSAL, SampleService, Situation
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.constitution.engine import Environment, Function, Thrown, call, parameters, untried
 from ccf_operator.model.plurals import counted
 
@@ -98,6 +99,14 @@ def try_constitution(source: str, version: CCFVersion, sample: SampleService) ->
         *trial.obsolete_actions(),
         *trial.missing_votes(),
     ]
+
+
+def warn_about(findings: Sequence[Finding]) -> None:
+    """Print one warning for each distinct problem."""
+    problems = [finding for finding in findings if finding.verdict is not Verdict.WORKS]
+    for why, fix in {problem.why: problem.fix for problem in problems}.items():
+        names = ", ".join(sorted({problem.action for problem in problems if problem.why == why and problem.action}))
+        warn(f"Constitution check{f' of {names}' if names else ''}: {why} {fix}")
 
 
 class _Trial:

@@ -6,8 +6,10 @@ from pathlib import Path
 
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.cli.arguments.user_files import decode_binary, name_of, read_bytes, refusing_bad_input
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import user_keys
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.credentials import SHARE_SIZE, is_share, read_certificate, read_encryption_key
 from ccf_operator.member.credentials import Certificate as Certificate
 
@@ -35,7 +37,13 @@ def read_share(file: Path) -> bytes:
 
 def load_certificate(file: Path) -> Certificate:
     """Load a member's certificate. Raises Failure if the file is missing or invalid."""
-    return parse_certificate(read_bytes(file, "the member's certificate"), name_of(file))
+    content = read_bytes(file, "the member's certificate")
+    certificate = parse_certificate(content, name_of(file))
+    try:
+        user_keys.check_single_identity(user_keys.read_certificates(content, name_of(file)), name_of(file))
+    except BadInput as error:  # The first one can be right. The service refuses it if it is not a member's.
+        warn(error.sentences)
+    return certificate
 
 
 def parse_certificate(content: bytes | str, name: str) -> Certificate:

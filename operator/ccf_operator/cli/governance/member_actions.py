@@ -14,7 +14,7 @@ from ccf_operator.ccf.governance.actions import since_yesterday
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance import proposal_messages
+from ccf_operator.cli.governance import participants, proposal_messages
 from ccf_operator.cli.governance.identity import load_encryption_key, read_share
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_file import read_ballot, read_proposal
@@ -40,6 +40,7 @@ def build_proposal(file: Path) -> Build:
 
     async def build(session: Session, member: str) -> SigningRequest | str:
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
+        await participants.warn_about_shared_keys(session, actions)
         return proposal_messages.propose_actions(session, actions, name_of(file))
 
     return build

@@ -5,16 +5,18 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.ccf.governance.actions import set_user
 from ccf_operator.ccf.governance.equivalence import are_equivalent
-from ccf_operator.ccf.governance.messages import member_id
-from ccf_operator.ccf.governance.parsing import UserRow, parse_users
+from ccf_operator.ccf.governance.messages import Action, member_id
+from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_users
 from ccf_operator.ccf.states import MemberStatus, VotingState
 from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.consortium import ConsortiumMember, common_name
 from ccf_operator.cli.governance.proposal_check import arguments_of
@@ -23,6 +25,7 @@ from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import user_keys
 from ccf_operator.inputs.user_text import parse_json
+from ccf_operator.model.identity import BadCertificate, key_fingerprint
 
 _ID = "[0-9a-fA-F]{64}"
 
@@ -70,6 +73,21 @@ def find(kind: str, who: str, names: Mapping[str, str | None]) -> str:
 async def users(session: Session) -> dict[str, UserRow]:
     """Return the service's users by ID."""
     return {one.user_id: one for one in await session.read("/gov/service/users", parse_users)}
+
+
+async def warn_about_shared_keys(session: Session, actions: Sequence[Action]) -> None:
+    """Warn if a new member or user has the key of another. This is no error, because a renewal can keep its key."""
+    for action in (action for action in actions if action["name"] in ("set_member", "set_user")):
+        members = await session.read("/gov/service/members", parse_members)
+        holders = [("member", member.certificate, member.encryption_key) for member in members]
+        holders += [("user", user.certificate, None) for user in (await users(session)).values()]
+        pem = str(arguments_of(action).get("cert"))
+        encryption = str(arguments_of(action).get("encryption_pub_key")).split()
+        for role, other, key in holders:
+            with suppress(BadCertificate):
+                is_shared = key_fingerprint(other) == key_fingerprint(pem) or (key or "-").split() == encryption
+                if is_shared and (f"set_{role}", member_id(other)) != (action["name"], member_id(pem)):
+                    warn(f"The {role} {member_id(other)[:8]}… has the same key. Give each member and user its own.")
 
 
 def user_names(rows: Mapping[str, UserRow]) -> dict[str, str | None]:

@@ -10,7 +10,10 @@ from typing import Any
 
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import YES, Action, MessageType, Request
+from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
+from ccf_operator.cli.constitution.sample_service import make_sample
+from ccf_operator.cli.constitution.trial import try_constitution, warn_about
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.constitution import engine
@@ -108,6 +111,8 @@ def _action(action: Any, place: str, name: str) -> Action:
     if args and action["name"] == ActionName.SET_CONSTITUTION and isinstance(args.get("constitution"), str):
         fix = "Provide the JavaScript of all the constitution's files, joined into one string"
         _require_exports(args["constitution"], list(engine.Function), f"{place}.args.constitution in {name}", fix)
+        if engine.IS_INSTALLED:
+            warn_about(try_constitution(args["constitution"], NEWEST, make_sample()))
     if not args or action["name"] not in (ActionName.SET_MEMBER, "set_user"):
         return action
     args = dict(args)

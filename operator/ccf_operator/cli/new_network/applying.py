@@ -6,7 +6,7 @@ import base64
 from collections.abc import Sequence
 from pathlib import Path
 
-from ccf_operator.cli.arguments.key_files import key_directory, signing_key_paths
+from ccf_operator.cli.arguments.key_files import signing_key_paths
 from ccf_operator.cli.arguments.user_files import read_bytes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.operator_pods import Lookup, OperatorPod, find_operator
@@ -95,7 +95,7 @@ def operator_member_objects(blueprint: Blueprint, operators: Sequence[OperatorPo
 
 def _secret_data(blueprint: Blueprint) -> dict[str, str]:
     assert blueprint.operator is not None
-    pair = signing_key_paths(key_directory(blueprint.name), blueprint.operator.name)
+    pair = signing_key_paths(blueprint.key_directories[blueprint.operator.name], blueprint.operator.name)
     files = {"tls.crt": pair.public, "tls.key": pair.private}
     return {key: base64.b64encode(read_bytes(file, "the operator's key")).decode() for key, file in files.items()}
 

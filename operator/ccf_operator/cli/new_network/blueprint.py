@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from importlib import resources
+from pathlib import Path
 
 import yaml
 
@@ -65,6 +66,8 @@ class Blueprint:
     command: Sequence[str] = ()
     pull_secrets: Sequence[str] = ()
     storage_class: str | None = None
+    key_directories: Mapping[str, Path] = field(default_factory=dict)
+    """Where the generated keys are, by the member's name."""
 
     @property
     def shares(self) -> int:

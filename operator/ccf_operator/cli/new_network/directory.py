@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from ccf_operator.cli.arguments import key_owners
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
+from ccf_operator.cli.arguments.key_owners import Owner, Role
+from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, directory_files
@@ -14,14 +18,19 @@ from ccf_operator.cli.new_network.options import check_blueprint
 from ccf_operator.member.durable_files import replace_file
 
 
-def with_generated_keys(blueprint: Blueprint, directory: Path) -> Blueprint:
+async def with_generated_keys(target: Target, blueprint: Blueprint, directory: Path) -> Blueprint:
     """Generate or reuse the keys of the members that have none. Raises Failure if `directory` cannot be used."""
-    keys = key_directory(blueprint.name)
-    if keys.resolve().is_relative_to(directory.resolve()):
-        why = f"Directory {directory} would contain the private keys in {keys}, so you could not commit it."
-        raise Failure(Exit.USAGE, why, "Choose another directory with --directory.")
     _refuse_other_files(blueprint, directory)
-    complete = replace(blueprint, members=[_with_keys(member, keys) for member in blueprint.members])
+    network = await key_owners.network_of(target)
+    members = {member.name: member for member in blueprint.members}
+    directories = {}
+    for member in blueprint.members:
+        if not member.certificate:
+            owner = Owner(role=Role.OPERATOR if member.is_operator else Role.MEMBER, name=member.name, network=network)
+            with key_owners.reserving(target, _earlier_owner(target, member.name, directory) or owner) as place:
+                members[member.name] = _with_keys(member, place)
+                directories[member.name] = place
+    complete = replace(blueprint, members=list(members.values()), key_directories=directories)
     check_blueprint(complete)
     return complete
 
@@ -39,9 +48,17 @@ def write_directory(blueprint: Blueprint, directory: Path) -> None:
         raise _unusable(directory, error) from error
 
 
+def _earlier_owner(target: Target, name: str, directory: Path) -> Owner | None:
+    """Return the owner of the key that `directory` already names, so that you can repeat a command in a new cluster."""
+    file = f"{name}_cert.pem"
+    for keys, owner in key_owners.existing(target, name).items():
+        with suppress(Failure):
+            if load_certificate(keys / file).pem == load_certificate(directory / "members" / file).pem:
+                return owner
+    return None
+
+
 def _with_keys(member: InitialMember, keys: Path) -> InitialMember:
-    if member.certificate:
-        return member
     member = replace(member, certificate=load_certificate(ensure_signing_key(keys, member.name).public).pem)
     if member.encryption_key is None:
         return member
@@ -49,6 +66,10 @@ def _with_keys(member: InitialMember, keys: Path) -> InitialMember:
 
 
 def _refuse_other_files(blueprint: Blueprint, directory: Path) -> None:
+    keys = key_directory(blueprint.name)
+    if keys.resolve().is_relative_to(directory.resolve()):
+        why = f"Directory {directory} would contain the private keys in {keys}, so you could not commit it."
+        raise Failure(Exit.USAGE, why, "Choose another directory with --directory.")
     for name, text in directory_files(blueprint).items():
         file = directory / name
         try:

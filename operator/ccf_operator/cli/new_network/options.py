@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import resources
+from itertools import combinations
 from pathlib import Path
 from typing import Annotated
 
@@ -18,14 +19,16 @@ from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.arguments.manifest_file import parse_spec
 from ccf_operator.cli.arguments.user_files import read_text, script_files
 from ccf_operator.cli.constitution.sample_service import make_sample
-from ccf_operator.cli.constitution.trial import Verdict, try_constitution
+from ccf_operator.cli.constitution.trial import Verdict, try_constitution, warn_about
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
+from ccf_operator.cli.governance.identity import load_encryption_public_key, parse_certificate
+from ccf_operator.cli.governance.participants import read_certificate
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
 from ccf_operator.constitution import engine
 from ccf_operator.domain.spec_references import resolve
 from ccf_operator.inputs import limits
+from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.plurals import counted
 
 _MEMBER_FORMS = "Use NAME to generate keys, or NAME=CERT_FILE,ENCRYPTION_PUBLIC_KEY_FILE for existing keys."
@@ -123,13 +126,19 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) ->
     [(commonest, count)] = Counter(member.name for member in members).most_common(1)
     if count > 1:
         raise Failure(Exit.USAGE, f"More than one member is named {commonest}.", "Give each member its own name.")
+    requested = constitution = read_constitution(options.constitution or ())
+    written = [(options.directory or Path(name)) / "constitution" / file for file in requested]
+    if not options.constitution and all(map(os.path.isfile, written)):  # Another release may have written them.
+        constitution = read_constitution(written)
+    if constitution != requested:
+        warn(f"Keeping the constitution in {written[0].parent}, which differs from the built-in one.")
     blueprint = Blueprint(
         name,
         namespace,
         options.image,
         options.nodes,
         members,
-        read_constitution(options.constitution or ()),
+        constitution,
         is_development=options.dev,
         recovery_threshold=options.recovery_threshold,
         command=options.command or (),
@@ -137,7 +146,7 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) ->
         storage_class=options.storage_class,
     )
     check_blueprint(blueprint)
-    if options.constitution:
+    if options.constitution or constitution != requested:
         _try_constitution("\n".join(blueprint.constitution.values()))
     return blueprint
 
@@ -156,6 +165,12 @@ def check_blueprint(blueprint: Blueprint) -> None:
     spec = spec.model_copy(update={"members": [member for member in spec.members if member.name in complete]})
     if problems := resolve(spec, blueprint.config_maps).problems:
         raise Failure(Exit.USAGE, " ".join(problems), "Correct the files of --member and --constitution.")
+    for first, second in combinations((member for member in blueprint.members if member.certificate), 2):
+        shares_encryption = first.encryption_key and first.encryption_key == second.encryption_key
+        if shares_encryption or key_fingerprint(first.certificate) == key_fingerprint(second.certificate):
+            kind = "encryption" if shares_encryption else "signing"
+            why = f"Members {first.name} and {second.name} have the same {kind} key, so its holder would count twice."
+            raise Failure(Exit.USAGE, why, "Give each member its own keys.")
 
 
 def _read_member(text: str) -> InitialMember:
@@ -167,7 +182,7 @@ def _read_member(text: str) -> InitialMember:
     if not has_files:
         return InitialMember(name)
     certificate, *others = (Path(os.path.expanduser(path)) for path in paths)  # A shell keeps ~ after a comma.
-    pem = load_certificate(certificate).pem
+    pem = parse_certificate(read_certificate(certificate), str(certificate)).pem
     return InitialMember(name, pem, load_encryption_public_key(others[0]) if others else None)
 
 
@@ -176,10 +191,13 @@ def read_constitution(paths: Sequence[Path]) -> dict[str, str]:
     files = script_files(paths or [Path(str(resources.files("ccf_operator.constitution") / "default"))])
     # CCF's samples have an actions.js for each platform, so names can repeat. Some disks also ignore case.
     has_repeats = len({file.name.lower() for file in files}) < len(files)
-    return {
-        f"{number:02}-{file.name}" if has_repeats else file.name: read_text(file, "the constitution", limits.PROPOSAL)
-        for number, file in enumerate(files, 1)
-    }
+    named = {f"{number:02}-{file.name}" if has_repeats else file.name: file for number, file in enumerate(files, 1)}
+    for name, file in named.items():
+        if not re.fullmatch(r"(?!\.\.)[-._a-zA-Z0-9]{1,253}", name):
+            fix = "Rename the file. Use at most 250 ASCII letters, digits, '-', '_' and '.', with no spaces."
+            why = f"Kubernetes does not accept the name of '{file}' as a ConfigMap key."
+            raise Failure(Exit.USAGE, why, f"{fix} Do not start with '..'.")
+    return {name: read_text(file, "the constitution", limits.PROPOSAL) for name, file in named.items()}
 
 
 def _try_constitution(source: str) -> None:
@@ -187,12 +205,11 @@ def _try_constitution(source: str) -> None:
     if not engine.IS_INSTALLED:
         warn(f"The plugin skipped the checks of the constitution. {engine.MISSING} {engine.INSTALL}")
         return
-    failures = [one for one in try_constitution(source, NEWEST, make_sample()) if one.verdict is Verdict.FAILS]
+    findings = try_constitution(source, NEWEST, make_sample())
     fix = "For details, run: kubectl ccf constitution check FILES"
-    if general := [one.why for one in failures if one.action is None]:
+    if general := [found.why for found in findings if found.verdict is Verdict.FAILS and found.action is None]:
         raise Failure(Exit.USAGE, f"The constitution cannot run. {' '.join(general)}", fix)
-    if failures:
-        warn(f"The constitution failed {counted(len(failures), 'check')}. {fix}")
+    warn_about(findings)
 
 
 def _check_name(name: str, kind: str, longest: int = 63, advice: str = "") -> None:

@@ -1,0 +1,124 @@
+"""Chooses the directory for a generated key, so that roles and networks do not share keys.
+
+The first owner of a name uses the network's key directory, whose paths scripts rely on. Others get a subdirectory.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from enum import StrEnum
+from pathlib import Path
+
+from pydantic import BaseModel
+
+from ccf_operator.cli.arguments import key_files
+from ccf_operator.cli.arguments.saved_keys import read_record
+from ccf_operator.cli.arguments.target import Target, digest
+from ccf_operator.cli.cluster.kubectl import KubectlFailed
+from ccf_operator.cli.display.terminal import error_console, warn
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.member.durable_files import replace_file
+from ccf_operator.model.stored_formats import KEY_OWNER
+
+
+class Role(StrEnum):
+    """Lists what a key can be generated for."""
+
+    MEMBER = "member"
+    OPERATOR = "operator"
+    USER = "user"
+
+
+class Owner(BaseModel):
+    """Defines the stored record of whom a key belongs to. `network` is empty for a key without a record."""
+
+    version: int = KEY_OWNER.version
+    role: Role
+    name: str
+    network: dict[str, str] = {}
+
+    def __str__(self) -> str:
+        place = ", ".join(f"{field} {value}" for field, value in self.network.items() if value)
+        return f"{self.role} {self.name} ({place or 'no recorded network'})"
+
+
+async def network_of(target: Target) -> dict[str, str]:
+    """Identify the network as far as possible. `init` and dry runs need neither kubectl nor a kubeconfig."""
+    with suppress(Failure, KubectlFailed, OSError):
+        return await target.identify()
+    return {"cluster": "", "namespace": target.kubectl.namespace or "default", "name": target.label}
+
+
+def existing(target: Target, name: str) -> dict[Path, Owner]:
+    """Return the directories that have files with this name, and their owners. Raises Failure."""
+    top = key_files.key_directory(target.name)
+    return {path: owner for path in (*sorted(top.glob("*-*/")), top) if (owner := _owner(path, name))}
+
+
+def directory_for(target: Target, owner: Owner) -> Path:
+    """Return the directory that has the owner's files, or in which to generate them. Raises Failure."""
+    top = key_files.key_directory(target.name)
+    found = existing(target, owner.name)
+    own = (path for path, other in found.items() if other.role is owner.role and other.network in (owner.network, {}))
+    return next(own, top / f"{owner.role}-{digest(owner.network)[:12]}" if top in found else top)
+
+
+async def find(target: Target, role: Role, name: str) -> Path:
+    """Return the directory of the key that --member or --user names. Raises Failure unless there is exactly one.
+
+    The recorded network can differ, because `init` cannot know where its files are applied or restored.
+    """
+    found = existing(target, name)
+    network = await network_of(target)
+    in_role = [path for path, owner in found.items() if owner.role is role]
+    unrecorded = [path for path, owner in found.items() if not owner.network]
+    paths = (
+        [path for path in in_role if found[path].network == network]
+        or [path for path in in_role if path in unrecorded]
+        or [path for path in in_role if found[path].network.get("namespace") == network.get("namespace")]
+        or in_role
+        or unrecorded
+    )
+    fix = "Check the name, or specify the certificate and key files instead."
+    if not paths:
+        raise Failure(Exit.NOT_FOUND, f"{key_files.key_directory(target.name)} has no key for {role} {name}.", fix)
+    if len(paths) > 1:
+        raise Failure(Exit.USAGE, f"Several networks have a {role} {name}: {', '.join(map(str, paths))}", fix)
+    if (owner := found[paths[0]]).role is not role or owner.network not in (network, {}):
+        report_reuse(paths[0], name)
+    return paths[0]
+
+
+def report_reuse(directory: Path, name: str) -> None:
+    """Print whose existing key the command uses."""
+    error_console().print(f"Reusing the key of {_owner(directory, name)} in {directory}.", soft_wrap=True)
+
+
+@contextmanager
+def reserving(target: Target, owner: Owner) -> Iterator[Path]:
+    """Yield the owner's directory. No other owner can take it while the caller writes the files. Raises Failure."""
+    if _owner(directory := directory_for(target, owner), owner.name) is not None:  # The disk can be read-only.
+        report_reuse(directory, owner.name)
+        yield directory
+        return
+    top = key_files.key_directory(target.name)
+    with key_files.writing_to(top / "owners"):
+        if (directory := directory_for(target, owner)) != top:
+            warn(f"{top} has the key of {_owner(top, owner.name)}. The new {owner.role} uses {directory}.")
+        with key_files.writing_to(directory):
+            (directory / "owners").mkdir(0o700, exist_ok=True)
+            replace_file(directory / "owners" / f"{owner.name}.json", owner.model_dump_json(indent=2).encode())
+        yield directory
+
+
+def _owner(directory: Path, name: str) -> Owner | None:
+    signing = key_files.signing_key_paths(directory, name)
+    encryption = key_files.encryption_key_paths(directory, name)
+    is_member = any(map(os.path.lexists, (encryption.public, encryption.private)))
+    if not is_member and not any(map(os.path.lexists, (signing.public, signing.private))):
+        return None
+    # Release 0.3.0 wrote no records. It gave operator members these names, and other members an encryption key.
+    role = Role.MEMBER if is_member else Role.OPERATOR if name in ("operator", "dev-operator") else Role.USER
+    return read_record(directory / "owners" / f"{name}.json", Owner, KEY_OWNER) or Owner(role=role, name=name)

@@ -163,7 +163,7 @@ async def test_documented_commands_recover_a_service_without_cluster_access(memb
     await recover(members, lost)
     accept, share = recovery.text.splitlines()
     await follow(accept, "alice")
-    assert [name for name in CheckName if f"{name}:" not in members.out] == []
+    assert [name for name in CheckName if name not in members.out] == []
     await follow(accept, "bob")
     for who in ("alice", "bob"):
         await follow(share, who)

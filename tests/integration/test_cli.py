@@ -24,6 +24,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from ccf_operator.ccf.node_client import ask
 from ccf_operator.cli.app import run
+from ccf_operator.cli.arguments.key_files import config_directory
 from ccf_operator.cli.errors import Exit
 from ccf_operator.member.findings import CheckName
 from integration.control_plane import ControlPlane
@@ -254,7 +255,7 @@ async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: 
     assert another.code == Exit.UNSAFE, another.err
     shown = await at.as_member("alice", "open", "--known-service", str(known), "--known-txid", recovered)
     assert at.world.watch.attempt["winner"]["txID"] in shown
-    assert [name for name in CheckName if f"{name}:" not in shown] == []
+    assert [name for name in CheckName if name not in shown] == []
     await at.sign_externally("carol", "open", "--known-service", str(known))
     await at.as_member("carol", "submit-share", "--enc-key", at.file("carol_enc_privk.pem"))
     await at.world.watch.until(
@@ -272,6 +273,20 @@ async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: 
     assert document["status"]["history"][0]["result"] == "Succeeded"
     assert len(document["nodes"]) == 3
     assert all(one["serviceStatus"] == "Open" for one in document["nodes"].values())
+
+
+@pytest.mark.extended
+async def test_reopen_checks_the_record_and_then_records_the_recovered_service(at: Workstation) -> None:
+    await at.started_and_open("alice", nodes=1)
+    await at.succeed("recovery", "start", "bank", "--yes")
+    shown = await at.as_member("alice", "reopen", "--enc-key", at.file("alice_enc_privk.pem"))
+    assert (shown.count("Safety checks"), shown.count("  ! ")) == (1, 2), shown
+    await at.world.running(1)
+    [record] = config_directory().glob("services/*")
+    assert at.world.watch.status["service"]["publicKey"] in record.read_text()
+
+    wrong = await at.ccf("keys", "check", "bank", *at.keys("alice"), "--known-service", at.file("alice_cert.pem"))
+    assert (wrong.code, "--node" in wrong.err) == (Exit.UNSAFE, False)
 
 
 @pytest.mark.extended

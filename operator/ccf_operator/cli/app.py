@@ -61,6 +61,7 @@ GROUPS = {
         "renew": LazyCommand("members:renew", "Vote to renew the service and node certificates."),
         "prepare": LazyCommand("external:prepare", "Prepare a message for signing with an HSM or a key vault."),
         "finish": LazyCommand("external:finish", "Send a prepared message with its signature."),
+        "forget-service": LazyCommand("members:forget_service", "Delete your record of a service."),
         "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
         "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
     },

@@ -133,6 +133,7 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Approve the replacement of a failed node": f"trust bank {_KEYS}",
         "Approve it without cluster access": f"trust {_URL} {_KNOWN} --trust-node $NEW --remove-node $OLD {_KEYS}",
     },
+    "forget-service": {"Stop comparing a recreated network with the deleted one": "forget-service bank"},
     "renew": {"Renew the certificates for 90 days": f"renew bank --days 90 {_KEYS}"},
     "prepare": {"Write the files open and open.tbs": f"prepare open bank {_CERT} --out open"},
     "prepare ack": {"Write the files ack and ack.tbs": f"prepare ack bank {_CERT} --out ack"},

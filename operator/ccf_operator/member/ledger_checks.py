@@ -53,6 +53,14 @@ def check_no_rollback(view: ServiceView, known: Witnessed | None) -> Finding:
     )
 
 
+def why_not_continued(view: ServiceView, known: Witnessed) -> str | None:
+    """Return the evidence, unless this is the known service or its direct successor, and has the known transaction."""
+    findings = [check_no_rollback(view, known)]
+    if (key := view.summary.identity.key) != known.identity.key:
+        findings.insert(0, check_lineage(key, view.previous.key if view.previous else None, known.identity.key))
+    return next((finding.message for finding in findings if finding.result is not Result.PASSED), None)
+
+
 def check_bounded_loss(
     view: ServiceView, known: Witnessed, last_common: TxID | None, limit: int, also_previous: Collection[str]
 ) -> Finding:

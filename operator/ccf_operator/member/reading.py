@@ -34,7 +34,7 @@ from ccf_operator.member.records import Governance, Identity, ServiceView, Summa
 from ccf_operator.model.identity import BadCertificate, endorsed_by
 from ccf_operator.model.txid import TxID
 
-__all__ = ["Incomplete", "RolledBack", "is_answering", "read_nodes", "read_view", "witness"]
+__all__ = ["Incomplete", "RolledBack", "is_answering", "read_nodes", "read_summary", "read_view", "witness"]
 
 READ_TIMEOUT = 60.0
 """The limit for all requests of one `read_view` or `witness`, in seconds."""
@@ -56,7 +56,7 @@ async def prefer_primary(connection: Connection) -> None:
                 primary = parse_network(await connection.client.get("/node/network")).primary_id
                 if primary is not None and primary != connection.node_id:
                     connection.admit_only({primary})
-                    await _read_summary(connection)
+                    await read_summary(connection)
     connection.admit_only({connection.summary.node_id})
 
 
@@ -70,12 +70,12 @@ async def read_view(connection: Connection, ask: Iterable[TxID] = (), member_id:
     ask = tuple(ask)
     async with _errors(connection):
         for _ in range(READ_ATTEMPTS):
-            before, _ = await _read_summary(connection)
+            before, _ = await read_summary(connection)
             with connection.same_node(), suppress(_ProposalDeleted):
                 view = await _read_view(connection.client, before, ask)
                 if member_id is not None and before.status == ServiceState.WAITING_FOR_RECOVERY_SHARES:
                     view = replace(view, encrypted_share=await _read_encrypted_share(connection.client, member_id))
-                if (await _read_summary(connection))[0] == before:
+                if (await read_summary(connection))[0] == before:
                     return view
     raise Incomplete(f"the service at {connection.url} changed during each of {READ_ATTEMPTS} attempts to read it")
 
@@ -186,10 +186,10 @@ async def _extends(connection: Connection, commit: TxID, known: TxID) -> bool:
 async def _with_committed_governance(connection: Connection, last: Witnessed) -> Witnessed:
     """Update the governance and the certificate in `last`, unless the node cannot commit a change to them."""
     client = connection.client
-    _, first = await _read_summary(connection)
+    _, first = await read_summary(connection)
     governance, proposals = await _read_governance(client), await _read_open_proposals(client)
     shares = [await _read_encrypted_share(client, member_id) for member_id in governance.share_holders]
-    summary, final = await _read_summary(connection)
+    summary, final = await read_summary(connection)
     if summary.status != ServiceState.OPEN:
         raise Incomplete(f"the service at {connection.url} is {summary.status}, not Open")
     open_proposals = frozenset(row.proposal_id for row in proposals)
@@ -245,7 +245,7 @@ class _AnyNodeOf:
         raise dialing.OtherPeer
 
 
-async def _read_summary(connection: Connection) -> tuple[Summary, TxID | None]:
+async def read_summary(connection: Connection) -> tuple[Summary, TxID | None]:
     """Update `connection.summary`. Return it with the node's latest TxID, which may not be committed."""
     answer = await connection.client.read("/node/network")
     summary = responses.parse_summary(answer.body, connection.node_id)

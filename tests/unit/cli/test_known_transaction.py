@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import replace
 
 import httpx
@@ -112,6 +113,7 @@ async def test_the_witnessed_txid_counts_only_if_the_agent_verified_the_middle_s
         return views.view(previous="middle", summary=views.summary(recovery_count=2))
 
     session = cluster_session(None, Expected(SERVICE, "b" * 64, MIDDLE.key))
-    monkeypatch.setattr(type(session.access), "read_view", read_view)
+    monkeypatch.setattr(type(session.access), "connected", lambda *_: nullcontext())
+    monkeypatch.setattr("ccf_operator.member.reading.read_view", read_view)
     session = await with_opening_checks(replace(session, known=Knowledge(OLD, agent=agent)), None)
     assert [one.finding for one in session.checks if one.name is CheckName.NO_ROLLBACK] == [expected]

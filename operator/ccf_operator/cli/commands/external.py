@@ -42,6 +42,7 @@ from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_file import check_prepared
 from ccf_operator.cli.governance.signing import Then, document, follow_up
 from ccf_operator.cli.sessions.member_checks import with_opening_checks
+from ccf_operator.cli.sessions.service_record import remember
 from ccf_operator.model.command_lines import shell_words
 
 prepare = typer.Typer(
@@ -189,7 +190,7 @@ async def _prepare_change(
     attesting: AttestationOptions,
 ) -> None:
     with refusing_bad_input():
-        change = arguments.change(target, dry_run=False)
+        change = await arguments.change(target, dry_run=False)
     policy = PolicyCheck.load(attesting)
     await _prepare(target, change.build, confirmation.show_service_summary, preparing, service, policy)
     if change.afterwards is not None:
@@ -326,6 +327,7 @@ async def finish(
             confirmation.show_request(out, described, member)
         done = await confirmation.deliver(out, session, member, unsigned.request, message)
         following = follow_up(unsigned.then, member, done.answer.body, session.now())
+        await remember(target, session)
     if unsigned.is_secret:
         for secret in (file, tbs_path(file)):
             secret.unlink(missing_ok=True)

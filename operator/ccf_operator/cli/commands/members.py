@@ -12,6 +12,7 @@ import typer
 from rich.text import Text
 
 from ccf_operator.ccf.states import MemberStatus, VotingState
+from ccf_operator.cli.arguments.key_files import writing_to
 from ccf_operator.cli.arguments.options import (
     AttestationOptions,
     Certificate,
@@ -35,6 +36,7 @@ from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import write_new
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
+from ccf_operator.cli.sessions.service_record import record_file
 from ccf_operator.cli.views import governance_view
 from ccf_operator.model.command_lines import shell_words
 
@@ -84,6 +86,15 @@ async def members(target: Target, service: ServiceOptions, output: Output = Form
     print_sections(
         console(), titled("Members", rows, Text(note, style="dim"), Text(assessment.words, style=assessment.style))
     )
+
+
+@on_service
+async def forget_service(target: Target) -> None:
+    """Delete your record of a service."""
+    file = await record_file(target)
+    with writing_to(file.parent):
+        file.unlink(missing_ok=True)
+    console().print(f"You have no record of {target.label} now. Your next vote on the open service creates one.")
 
 
 @on_service

@@ -18,7 +18,7 @@ from ccf_operator.cli.arguments.options import (
 )
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.waiting import Progress, is_serving
-from ccf_operator.cli.connections.member_session import sign_messages
+from ccf_operator.cli.connections.member_session import session_of, sign_messages
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
@@ -26,6 +26,7 @@ from ccf_operator.cli.governance import confirmation, member_actions, proposal_m
 from ccf_operator.cli.governance.identity import load_encryption_key, load_member
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.signing import SigningResult, document
+from ccf_operator.cli.sessions.service_record import remember, warning_if_not_recorded
 
 
 @on_service
@@ -57,12 +58,14 @@ async def reopen(
     )
     signed: list[SigningResult] = []
     voted_in = None
+    winner = None
     for goal, build in steps:
         if progress is not None:
             status = await progress.until(goal, partial(can_continue, voted_in=voted_in))
             if status.attempt is None:
                 break
             voted_in = status.attempt.number
+            winner = status.attempt.winner
         done, _ = await sign_messages(
             target, build, confirmation.show_service, member, signing, service, policy, opens=True
         )
@@ -70,6 +73,11 @@ async def reopen(
     if progress is not None:
         await progress.until("the service to open", is_serving)
         out.print(Text.assemble(("✓ ", "good"), "The service is open, and no recovery is in progress."))
+    if winner is not None:
+        with warning_if_not_recorded():  # The member's other options describe the previous service.
+            async with session_of(target, ServiceOptions(connectivity=service.connectivity), signs=True) as session:
+                if session.expected.key == winner.public_key:
+                    await remember(target, session)
     if signing.output is not Format.TEXT:
         write(document(target.name, member.member_id, signed), signing.output)
 

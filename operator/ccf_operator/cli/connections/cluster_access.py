@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from typing import Any
@@ -33,12 +33,9 @@ from ccf_operator.cli.sessions.service import Expected, check, expected_service,
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.domain.backup_text import describe_backup, restored_backups
 from ccf_operator.inputs import limits
-from ccf_operator.member.connection import Untrusted, connect
-from ccf_operator.member.reading import read_view
-from ccf_operator.member.records import ServiceView
+from ccf_operator.member.connection import Connection, Untrusted, connect
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.names import CLIENT_PORT
-from ccf_operator.model.txid import TxID
 
 REQUEST_TIMEOUT = 30.0
 """Seconds for a whole request, which can carry a large proposal through a port forward."""
@@ -138,12 +135,13 @@ class ClusterAccess:
         except KubectlFailed as error:
             raise NoLog(f"the plugin cannot read the log of pod {pod}: {error}") from error
 
-    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
+    @asynccontextmanager
+    async def connected(self, service_key: str) -> AsyncIterator[Connection]:
         async with connect(f"https://{self.address}", route=ONE_NODE) as connection:
             found = connection.summary
             if (found.node_id, found.identity.key) != (self.answers.node_id, service_key):
                 raise Untrusted(f"node {found.node_id[:8]} of service {found.identity.key[:8]} responded instead")
-            return await read_view(connection, ask)
+            yield connection
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         await share_report.report_share(out, self.kubectl, self.network, service_key, reply, member)

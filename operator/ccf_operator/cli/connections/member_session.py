@@ -17,8 +17,8 @@ from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.connections.url_access import open_url_session, unknown_service
 from ccf_operator.cli.display.formatting import Format
-from ccf_operator.cli.display.output import message_console, print_sections, write
-from ccf_operator.cli.display.terminal import warn
+from ccf_operator.cli.display.output import message_console, write
+from ccf_operator.cli.display.terminal import SHOWN, warn
 from ccf_operator.cli.governance import confirmation, member_actions
 from ccf_operator.cli.governance.identity import load_member
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
@@ -26,6 +26,7 @@ from ccf_operator.cli.governance.proposal_messages import opens_service, recheck
 from ccf_operator.cli.governance.signing import SigningResult, document
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
+from ccf_operator.cli.sessions.service_record import remember, with_record
 from ccf_operator.cli.sessions.session import Session
 
 Show = Callable[[Console, Session], None]
@@ -36,6 +37,7 @@ async def session_of(
     target: Target, options: ServiceOptions, *, signs: bool = False, policy: PolicyCheck = NO_POLICY
 ) -> AsyncIterator[Session]:
     """Open a session through the cluster or at the URL. Raises Failure if that fails or the options are invalid."""
+    SHOWN.set(SHOWN.get(set()))  # All sessions of one command share it.
     known = load_knowledge(options, has_url=target.url is not None)
     # A member accepts a failed check for one command, so suggested commands do not repeat that.
     repeated = RepeatedOptions(replace(options, accept_failed=None).flags, policy.options.flags)
@@ -57,16 +59,11 @@ async def session_of(
     async with opening as session:
         if (unconfirmed := session.unconfirmed) is not None and not signs:
             warn(f"{unconfirmed.why} {unconfirmed.fix}")
-        yield session
+        yield await with_record(target, session) if signs else session
 
 
 async def require_allowed(
-    session: Session,
-    request: Request,
-    policy: PolicyCheck,
-    out: Console | None = None,
-    *,
-    has_opening_checks: bool = False,
+    session: Session, request: Request, policy: PolicyCheck, out: Console, *, has_opening_checks: bool = False
 ) -> None:
     """Raise Failure unless the member can sign this message. Print the results of further checks to `out`.
 
@@ -79,8 +76,7 @@ async def require_allowed(
         or (not has_opening_checks and opens_service(await supported_actions(session, request)))
     ):
         checked = await with_opening_checks(session, policy.policy)
-        if out is not None and (further := tuple(one for one in checked.checks if one not in session.checks)):
-            print_sections(out, confirmation.checks(further))
+        confirmation.show_checks(out, checked.checks)
         checked.require_safe()
         if request.type is MessageType.RECOVERY_SHARE:
             require_reserved_share(session)
@@ -131,6 +127,7 @@ async def sign_messages(
             if not signing.yes:  # the network may have changed while the prompt was open
                 if actions := await supported_actions(session, request.request):
                     recheck_actions(await session.refreshed(), actions)
-                await require_allowed(connected, request.request, policy)
+                await require_allowed(connected, request.request, policy, out)
             nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
+        await remember(target, session)
     return done, nothing

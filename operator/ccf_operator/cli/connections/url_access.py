@@ -6,8 +6,8 @@ reports, so a member signs only after that service has been compared with the me
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -30,10 +30,9 @@ from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding, recovered_up_to
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.member.connection import Connection, Unreachable, Untrusted, connect
-from ccf_operator.member.reading import prefer_primary, read_view
-from ccf_operator.member.records import AWAITING_MEMBERS, Identity, ServiceView
+from ccf_operator.member.reading import prefer_primary
+from ccf_operator.member.records import AWAITING_MEMBERS, Identity
 from ccf_operator.model.text import printable_line
-from ccf_operator.model.txid import TxID
 
 
 @dataclass(frozen=True)
@@ -111,8 +110,8 @@ class UrlAccess:
     async def node_log(self, node_id: str) -> str:
         raise NoLog("its log is in the cluster. Ask the cluster administrator for it, and pass it with --node-log.")
 
-    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
-        return await read_view(self.connection, ask)
+    def connected(self, service_key: str) -> nullcontext[Connection]:
+        return nullcontext(self.connection)
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Do nothing, because the report is a Kubernetes Event."""

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterable
-from typing import Any, TextIO
+from contextvars import ContextVar
+from typing import Any, TextIO, TypeVar
 
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
@@ -13,6 +14,9 @@ from rich.text import Text
 from rich.theme import Theme
 
 from ccf_operator.cli.display.cluster_flags import with_flags_in_text
+
+T = TypeVar("T")
+SHOWN: ContextVar[set[object]] = ContextVar("shown")
 
 _STYLES = {
     "head": "bold",
@@ -87,6 +91,14 @@ def plain(width: int = 100) -> Console:
 def error_console() -> Console:
     """Return the console for the standard error stream."""
     return _console(file=sys.stderr)
+
+
+def not_yet_shown(items: Iterable[T]) -> list[T]:
+    """Return the items that the running member command has not shown yet, and count them as shown."""
+    shown = SHOWN.get(set())
+    new = [item for item in items if item not in shown]
+    shown.update(new)
+    return new
 
 
 def warn(message: str) -> None:

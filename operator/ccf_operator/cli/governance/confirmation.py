@@ -5,12 +5,13 @@ from __future__ import annotations
 import sys
 
 import typer
-from rich.console import Console, RenderableType
+from rich.console import Console
 from rich.text import Text
 
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.cli.display.output import labelled_values, marked, print_sections, titled
+from ccf_operator.cli.display.terminal import not_yet_shown
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.signing import SigningRequest, SigningResult, follow_up, outcome
 from ccf_operator.cli.sessions.service import Check, ServiceFinding
@@ -19,9 +20,9 @@ from ccf_operator.cli.sessions.session import Session
 
 def show_service(out: Console, session: Session) -> None:
     """Show the service's identities and the results of the safety checks. Raises Failure (UNSAFE) if a check failed."""
-    print_sections(
-        out, titled("Service", labelled_values(session.access.describe(session.expected))), checks(session.checks)
-    )
+    if rows := not_yet_shown(session.access.describe(session.expected)):
+        print_sections(out, titled("Service", labelled_values(rows)))
+    show_checks(out, session.checks)
     session.require_safe()
 
 
@@ -89,11 +90,23 @@ async def deliver(out: Console, session: Session, member: str, request: Request,
     return SigningResult(request, answer)
 
 
-def checks(found: tuple[Check, ...]) -> RenderableType:
-    """Render the results of the safety checks, one per line."""
-    marks = {ServiceFinding.GOOD: ("✓", "good"), ServiceFinding.DOUBT: ("!", "warn"), ServiceFinding.BAD: ("✗", "bad")}
-    lines = [(*marks[one.finding], one) for one in found]
-    return titled(
-        "Safety checks",
-        *(marked(mark, Text(one.what, style="" if mark == "✓" else style), style) for mark, style, one in lines),
-    )
+def show_checks(out: Console, checks: tuple[Check, ...]) -> None:
+    """Show the failures, one warning for each cause, and one line for the rest. Later calls show only what changed."""
+    new = not_yet_shown(checks)
+    first_results = not_yet_shown(check.name for check in new)
+    causes: dict[str, list[Check]] = {}
+    for check in new:
+        if check.finding is ServiceFinding.DOUBT:
+            cause = check.summary if check.summary and check.name in first_results else check.what
+            causes.setdefault(cause, []).append(check)
+    lines = [marked("✗", Text(check.what, "bad"), "bad") for check in new if check.finding is ServiceFinding.BAD]
+    for cause in not_yet_shown(causes):
+        names = ", ".join(check.name for check in causes[cause] if check.name and check.summary == cause)
+        lines.append(marked("!", Text(f"{names}: {cause}" if names else cause, "warn"), "warn"))
+    passed = [check for check in new if check.finding is ServiceFinding.GOOD]
+    labels = [f"{check.name or 'identity'} {check.summary}".strip() for check in passed if check.name in first_results]
+    if labels:
+        lines.append(marked("✓", f"Passed: {', '.join(dict.fromkeys(labels))}", "good"))
+    lines += [marked("✓", check.what, "good") for check in passed if check.name not in first_results]
+    if lines:
+        print_sections(out, titled("Safety checks", *lines))

@@ -13,6 +13,7 @@ from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.messages import MessageType, Request
 from ccf_operator.cli.arguments.options import AttestationOptions
 from ccf_operator.cli.display.output import marked, print_sections, titled
+from ccf_operator.cli.display.terminal import not_yet_shown
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.proposal_check import arguments_of
 from ccf_operator.cli.governance.proposal_messages import is_vote_against, opens_service, supported_actions
@@ -83,7 +84,7 @@ class PolicyCheck:
         else:
             nodes = await self.attester.attest(session, trusted=opens, also=joiners)
         _require_passed(session, nodes)
-        if out is not None:
+        if out is not None and not_yet_shown(node.node_id for node in nodes):
             _show(out, nodes)
 
 

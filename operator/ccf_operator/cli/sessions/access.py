@@ -6,7 +6,8 @@ own statements. The rest of the member commands do not depend on which one is in
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from typing import Any, Protocol
 
 from rich.console import Console
@@ -17,8 +18,7 @@ from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Expected
-from ccf_operator.member.records import ServiceView
-from ccf_operator.model.txid import TxID
+from ccf_operator.member.connection import Connection
 
 
 class NoLog(Exception):
@@ -80,8 +80,8 @@ class Access(Protocol):
     async def node_log(self, node_id: str) -> str:
         """Return the start of a node's log. Raises NoLog."""
 
-    async def read_view(self, service_key: str, ask: Iterable[TxID]) -> ServiceView:
-        """Read the service from the session's node. Raises the errors of `member.reading`."""
+    def connected(self, service_key: str) -> AbstractAsyncContextManager[Connection]:
+        """Return a connection to the session's node. Raises the errors of `member.reading`."""
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Tell the operator and the other members about a submitted share, if that is possible."""

@@ -35,6 +35,9 @@ class Knowledge:
     is_strict: bool = False
     agent: State | None = None
     has_policy: bool = False
+    record: Witnessed | None = None
+    """What the plugin itself remembers, if the service continues it. It never refuses or permits a message."""
+    record_problem: str = ""
 
     @property
     def also_previous(self) -> frozenset[str]:
@@ -52,7 +55,7 @@ def can_be_accepted(name: CheckName | None) -> bool:
 
 def load_knowledge(options: ServiceOptions, *, has_url: bool) -> Knowledge:
     """Read the files and values in the options. Raises Failure if one is invalid or if they contradict each other."""
-    agent = _read_agent_state(options.witness) if options.witness is not None else None
+    agent = read_agent_state(options.witness) if options.witness is not None else None
     witnessed = agent.witnessed if agent is not None else None
     if options.known_service is not None:
         pem = load_service_certificate(options.known_service)
@@ -81,7 +84,8 @@ def load_service_certificate(file: Path) -> str:
         return user_keys.certificate_pem(user_keys.read_certificates(content, name_of(file))[0])
 
 
-def _read_agent_state(file: Path) -> State:
+def read_agent_state(file: Path) -> State:
+    """Return the state in a file. Raises Failure if the file is invalid."""
     fix = "Provide the file state.json from the state directory of your member agent."
     text = read_text(file, "the agent's state", limits.AGENT_STATE, fix)
     with refusing_bad_input():

@@ -15,7 +15,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.knowledge import POLICY_CHECKS, Knowledge
 from ccf_operator.cli.sessions.service import Check, ServiceFinding
 from ccf_operator.cli.sessions.session import Session
-from ccf_operator.member import checks
+from ccf_operator.member import checks, reading
 from ccf_operator.member.agent_state import State
 from ccf_operator.member.connection import Incomplete, Unreachable
 from ccf_operator.member.findings import CheckName, Finding, Result
@@ -28,6 +28,10 @@ _NODE_CHECKS = POLICY_CHECKS | {CheckName.CHANNEL}
 _OLD_SERVICE = Finding(
     CheckName.OLD_SERVICE_DOWN, Result.UNKNOWN, "Confirm that you can no longer reach the previous service."
 )
+_RECORD_CHECKS = _LEDGER_CHECKS | {CheckName.GOVERNANCE, CheckName.JOIN_POLICY}
+_NO_RECORD = "You have no record of the previous service's state. Compare the keys and the TxID with the other members."
+_NO_POLICY = "The cluster administrator could obtain your share. To rule that out, you need SEV-SNP nodes and --policy."
+_NO_FORK = "Confirm that the previous service is down, and that you gave your share to no other recovered service."
 
 
 async def with_knowledge_checks(
@@ -69,9 +73,11 @@ async def with_opening_checks(session: Session, policy: Policy | None) -> Sessio
     session = replace(session, known=replace(session.known, has_policy=policy is not None))
     known, witnessed = session.known, session.known.witnessed
     ask = [witnessed.tx_id] if witnessed is not None and witnessed.tx_id is not None else []
+    recorded = [known.record.tx_id] if known.record is not None and known.record.tx_id is not None else []
     with session.explaining_errors():
         try:
-            view = await session.access.read_view(session.expected.key, ask)
+            async with session.access.connected(session.expected.key) as connection:
+                view = await reading.read_view(connection, ask + recorded)
         except (Incomplete, Unreachable) as error:
             problem = f"The plugin cannot read everything that the checks of a recovered service need: {error}"
             if not session.bad and (known.is_strict or policy is not None):
@@ -88,8 +94,13 @@ async def with_opening_checks(session: Session, policy: Policy | None) -> Sessio
         findings = tuple(
             _unless_reused(one, ask[0], session, previous, view.summary.recovery_count) for one in findings
         )
+    from_record = {}
+    if known.record is not None:
+        from_record = {own.check: own for own in checks.check_recovered(view, known.record, policy, datetime.now(UTC))}
     found = [
-        _check(one, known, refuses=one.check in refusing)
+        _fallback_check(from_record.get(one.check, one), known)
+        if one.result is Result.UNKNOWN
+        else _check(one, known, refuses=one.check in refusing)
         for one in (*findings, _OLD_SERVICE, _one_successor(known.agent, view))
         if one.check is not CheckName.NO_ROLLBACK or ask or known.tx_id is None  # --known-txid has its own result
     ]
@@ -172,6 +183,21 @@ def _check(finding: Finding, known: Knowledge, *, refuses: bool = True) -> Check
     if name in known.accepted and not (known.has_policy and name in POLICY_CHECKS):
         return Check(ServiceFinding.DOUBT, f"{name} failed, and you accepted that: {finding.message}", name)
     return Check(ServiceFinding.BAD, what, name)
+
+
+def _fallback_check(finding: Finding, known: Knowledge) -> Check:
+    """Convert the finding of a check that the member's options leave open. It never refuses."""
+    summary = ""
+    if finding.result is Result.UNKNOWN:
+        if finding.check in _RECORD_CHECKS:
+            summary = known.record_problem or _NO_RECORD
+        elif finding.check in POLICY_CHECKS:
+            summary = _NO_POLICY
+        elif finding.check in (CheckName.OLD_SERVICE_DOWN, CheckName.ONE_SUCCESSOR):
+            summary = _NO_FORK
+    elif finding.result is Result.PASSED and finding.check is CheckName.NO_ROLLBACK and known.record is not None:
+        summary = f"up to {known.record.tx_id}"
+    return replace(_check(finding, known, refuses=False), summary=summary)
 
 
 def _check_identity(key: str, known: str) -> Check:

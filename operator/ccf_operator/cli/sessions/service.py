@@ -53,6 +53,8 @@ class Check:
     finding: ServiceFinding
     what: str
     name: CheckName | None = None
+    summary: str = ""
+    """The cause that a doubt shares with others, or the limit of what a passed check shows."""
 
 
 def expected_service(network: Network) -> Expected:

@@ -59,10 +59,12 @@ class Session:
         failed = dict.fromkeys(one.name for one in self.checks if one.finding is ServiceFinding.BAD)
         if not failed:
             return
-        fix = (
-            f"Do not sign anything for this service. {self.access.node_advice} Notify the other members and the "
-            "cluster administrator."
-        )
+        fix = "Do not sign anything for this service. Notify the other members and the cluster administrator."
+        named = self.known.witnessed
+        if named is not None and named.identity.key not in (self.expected.key, self.expected.recovered_from):
+            fix += " Check that your --known-service or --witness file belongs to this network and is up to date."
+        elif None in failed:
+            fix += f" {self.access.node_advice}"
         if self.known.has_policy and not POLICY_CHECKS.isdisjoint(failed):
             fix += " If you approved the code and the platform of these nodes, update your policy."
         elif self.expected.recovered_from is not None and all(map(can_be_accepted, failed)):

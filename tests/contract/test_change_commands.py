@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from ccf_operator.cli.arguments.key_files import ensure_signing_key, key_directory
+from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
@@ -84,6 +84,17 @@ async def test_second_member_votes_for_the_user_that_the_first_generated(members
     ensure_signing_key(key_directory("default"), "erin")
     assert await members.attempt("bob", "user add erin") == Exit.USAGE
     assert "differs" in members.err
+
+
+async def test_user_with_the_name_of_a_member_gets_its_own_key(members):
+    ensure_signing_key(key_directory("default"), "alice")
+    ensure_encryption_key(key_directory("default"), "alice")
+    await agree(members, "user add alice")
+    assert "Reusing the key of user alice" in members.err
+    [certificate] = key_directory("default").glob("user-*/alice_cert.pem")
+    assert [user["certificate"] for user in await users(members)] == [certificate.read_text()]
+    await members.sign("alice", "user add bob --user-cert bob_cert.pem")
+    assert f"member {BOB.member_id[:8]}… has the same key" in members.err
 
 
 async def test_users_with_their_own_certificates_are_added_and_removed(members):

@@ -22,7 +22,7 @@ from ccf_operator.ccf.governance import actions, messages
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_service_info
 from ccf_operator.ccf.states import MemberStatus
-from ccf_operator.cli.arguments import key_files, saved_keys
+from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.options import AttestationOptions, ServiceOptions, SigningOptions, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import name_of, refusing_bad_input
@@ -70,13 +70,14 @@ class Change:
         if isinstance(action, str):
             return action
         actions = checked_actions([action], "the proposal")
+        await participants.warn_about_shared_keys(session, actions)
         return await proposal_messages.propose_or_vote(session, actions, member, "the proposal that --dry-run prints")
 
 
 class Arguments(Protocol):
     """Holds the arguments of one command. The docstring of the class is the command's help."""
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
         """Read and check the arguments. Raises BadInput or Failure."""
 
 
@@ -93,7 +94,7 @@ class DeployApp:
         typer.Argument(metavar="PATH", help="Directory with app.json and src/, bundle.json, or set_js_app proposal."),
     ]
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
         if (path := app_bundle.locate_app(self.path)) != self.path:
             _note(f"Using the build in {path}.")
         action = app_bundle.read_app(path)
@@ -125,11 +126,16 @@ class AddUser:
     ] = None
     data: Data = None
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
-        data, files = participants.parse_data(self.data), _user_files(target, self.user)
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
+        data = participants.parse_data(self.data)
+        owner = key_owners.Owner(role=key_owners.Role.USER, name=self.user, network=await key_owners.network_of(target))
+        files = key_files.signing_key_paths(key_owners.directory_for(target, owner), self.user)
         given = participants.read_certificate(self.user_cert) if self.user_cert else _local_certificate(files)
+        if given and self.user_cert is None:
+            key_owners.report_reuse(files.public.parent, self.user)
 
         async def resolve(session: Session) -> Action | str:
+            nonlocal files
             users = await participants.users(session)
             pem = given
             if self.user_cert is None and (pem is None or member_id(pem) not in users):
@@ -143,7 +149,9 @@ class AddUser:
                 if dry_run:
                     why = f"User {self.user} has no certificate yet, and --dry-run does not generate keys."
                     raise Failure(Exit.USAGE, why, "Specify --user-cert, or omit --dry-run.")
-                pem = participants.read_certificate(key_files.ensure_signing_key(files.public.parent, self.user).public)
+                with key_owners.reserving(target, owner) as directory:
+                    files = key_files.ensure_signing_key(directory, self.user)
+                pem = participants.read_certificate(files.public)
                 _note(f"The key of user {self.user} (ID {member_id(pem)}) is in {files.private}.")
             current = users.get(member_id(pem))
             if current is not None and (data is None or _same({"user_data": data}, current.details)):
@@ -155,8 +163,8 @@ class AddUser:
                 if files.public.exists() or files.private.exists():
                     warn(f"{files.public.parent} keeps the files of another user named {self.user}.")
                 elif consortium.common_name(given) != self.user:  # CCF stores no names, so `user remove` needs a copy.
-                    with key_files.writing_to(files.public.parent):
-                        replace_file(files.public, given.encode())
+                    with key_owners.reserving(target, owner) as directory:
+                        replace_file(directory / files.public.name, given.encode())
             elif files.public.exists() and files.private.exists() and (await saved_keys.load(target)).user is None:
                 await saved_keys.save_user(target, files.public, files.private)
                 _note(f"Saved {self.user} as your default user for {target.label}.")
@@ -180,13 +188,15 @@ class RemoveUser:
 
     who: Who
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
         stated = participants.stated_id(self.who)
 
         async def resolve(session: Session) -> Action:
             names = participants.user_names(await participants.users(session))
             with suppress(Failure):  # A common name need not be a valid file name.
-                if (pem := _local_certificate(_user_files(target, self.who))) and member_id(pem) in names:
+                directory = await key_owners.find(target, key_owners.Role.USER, self.who)
+                pem = _local_certificate(key_files.signing_key_paths(directory, self.who))
+                if pem and member_id(pem) in names:
                     names[member_id(pem)] = self.who
             return actions.remove_user(participants.find("user", stated or self.who, names))
 
@@ -215,7 +225,7 @@ class AddMember:
     ] = None
     data: Data = None
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
         pem, data, key = participants.read_certificate(self.file), participants.parse_data(self.data), None
         user_keys.member_key(load_certificate(pem), name_of(self.file))
         if self.public_key is not None:
@@ -252,7 +262,7 @@ class RemoveMember:
 
     who: Who
 
-    def change(self, target: Target, *, dry_run: bool) -> Change:
+    async def change(self, target: Target, *, dry_run: bool) -> Change:
         stated = participants.stated_id(self.who)
 
         async def resolve(session: Session) -> Action:
@@ -264,10 +274,6 @@ class RemoveMember:
             return actions.remove_member(removed)
 
         return Change(actions.remove_member(stated) if stated else None, resolve)
-
-
-def _user_files(target: Target, name: str) -> key_files.KeyPair:
-    return key_files.signing_key_paths(key_files.key_directory(target.name), name)
 
 
 def _local_certificate(files: key_files.KeyPair) -> str | None:
@@ -292,7 +298,7 @@ async def _sign(
     dry_run: DryRun = False,
 ) -> None:
     with refusing_bad_input():
-        change = arguments.change(target, dry_run=dry_run)
+        change = await arguments.change(target, dry_run=dry_run)
     if dry_run:
         await _print_proposal(target, change, service, signing.output)
         return

@@ -1,0 +1,128 @@
+"""Networks and roles get their own keys and saved paths, and the files of release 0.3.0 keep working."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from ccf_operator.cli.app import run
+from ccf_operator.cli.arguments.key_files import config_directory, ensure_signing_key, key_directory
+from ccf_operator.cli.errors import Exit
+from unit.cli.kubectl_stub import stub
+from unit.releases.released import FIXTURES
+
+pytestmark = pytest.mark.component
+
+INIT = "init bank --image app:1 --member alice"
+LOCAL = "https://127.0.0.1:1"
+
+
+@pytest.fixture(autouse=True)
+def ccf(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KUBECTL", stub(tmp_path).program)
+    use_cluster()
+
+    def command(line, code=Exit.DONE):
+        assert run(line.split()) == code
+        return capsys.readouterr()
+
+    return command
+
+
+def use_cluster(server="https://a.example", authority="first", context="test"):
+    config = {
+        "current-context": context,
+        "contexts": [{"name": context, "context": {"cluster": "main", "namespace": "ccf"}}],
+        "clusters": [{"name": "main", "cluster": {"server": server, "certificate-authority-data": authority}}],
+    }
+    Path("kubeconfig.json").write_text(json.dumps(config))
+
+
+def certificate(directory):
+    return Path(directory, "alice_cert.pem").read_text()
+
+
+def saved_certificate(ccf):
+    member = json.loads(ccf("keys show bank -o json").out)["member"]
+    return member and Path(member["cert"])
+
+
+def test_second_cluster_gets_its_own_keys_and_the_first_keeps_the_documented_paths(ccf):
+    ccf(f"{INIT} --directory staging")
+    use_cluster("https://b.example")
+    output = ccf(f"{INIT} --directory prod")
+    ccf("keys save bank --member alice")
+
+    assert certificate(key_directory("bank")) == certificate("staging/members")
+    assert certificate("prod/members") != certificate("staging/members")
+    assert saved_certificate(ccf).read_text() == certificate("prod/members")
+    assert str(saved_certificate(ccf).parent) in output.err
+
+
+def test_keys_generated_without_kubectl_are_found_by_their_namespace(ccf, monkeypatch):
+    with monkeypatch.context() as offline:
+        offline.setenv("KUBECTL", "./absent")
+        ccf(f"{INIT} -n staging --directory staging")
+        ccf(f"{INIT} -n ccf")
+
+    assert "Reusing" in ccf("keys save bank --member alice").err
+    assert saved_certificate(ccf).read_text() == certificate("bank/members")
+    assert "Several networks" in ccf("keys save bank --member alice -n third", Exit.USAGE).err
+
+
+def test_repeated_init_in_a_new_cluster_reports_that_it_keeps_the_keys_of_the_directory(ccf):
+    assert "Reusing" not in ccf(INIT).err
+    use_cluster("https://b.example")
+    assert "Reusing the key of member alice (cluster https://a.example" in ccf(INIT).err
+
+
+def test_member_key_is_not_found_as_a_user(ccf):
+    ccf(INIT)
+    assert "no key for user alice" in ccf("keys save bank --user alice", Exit.NOT_FOUND).err
+
+
+def test_unrecorded_keys_stay_usable_but_are_not_given_to_a_new_user(ccf):
+    ccf(f"{INIT} --operator-member")
+    shutil.rmtree(key_directory("bank") / "owners")
+
+    assert ccf(f"{INIT} --operator-member --directory again").err.count("Reusing") == 2
+    assert "Reusing the key of member alice" in ccf("keys save bank --user alice").err
+    assert ccf("user add bank alice --dry-run", Exit.NOT_FOUND).out == ""
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "applies"),
+    [
+        ({}, {"server": "https://b.example"}, False),
+        ({}, {"authority": "rotated"}, True),
+        ({}, {"context": "renamed"}, True),
+        ({"server": LOCAL}, {"server": "https://127.0.0.1:2"}, True),
+        ({"server": LOCAL}, {"server": LOCAL, "authority": "other"}, False),
+    ],
+)
+def test_saved_paths_follow_the_cluster(ccf, before, after, applies):
+    use_cluster(**before)
+    ccf(f"keys save bank --cert {ensure_signing_key(Path(), 'alice').public}")
+    use_cluster(**after)
+    assert bool(saved_certificate(ccf)) is applies
+    ccf("keys forget bank")
+    assert saved_certificate(ccf) is None
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+def test_saving_and_forgetting_keep_the_paths_of_another_cluster(ccf, is_released):
+    if is_released:
+        shutil.copytree(FIXTURES / "d4580347/config", config_directory().parent)
+    else:
+        ccf(f"keys save bank --cert {ensure_signing_key(Path(), 'cert').public.rename('cert.pem')}")
+    use_cluster("https://b.example")
+    ccf(f"keys save bank --cert {ensure_signing_key(Path(), 'bob').public}")
+    assert saved_certificate(ccf).name == "bob_cert.pem"
+    ccf("keys forget bank")
+    assert saved_certificate(ccf) is None
+    use_cluster()
+    assert saved_certificate(ccf).name == "cert.pem"

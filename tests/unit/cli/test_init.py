@@ -127,6 +127,7 @@ def test_repeated_command_keeps_the_constitution_of_another_release(capsys):
     assert run(INIT) == Exit.DONE
     script = Path("bank/constitution/application.js")
     script.write_text("// Another release\n" + script.read_text())
+    Path("bank/kustomizeconfig.yaml").write_text("nameReference: []")
     assert run(INIT) == Exit.DONE
     assert "Keeping the constitution" in capsys.readouterr().err
 

@@ -21,7 +21,7 @@ MANIFEST = "network.yaml"
 DEVELOPMENT_LABEL = f"{labels.GROUP}/development"
 """Marks a CCFNetwork that `create --dev` may apply again."""
 
-_REFERENCES = "kustomizeconfig.yaml"
+REFERENCES = "kustomizeconfig.yaml"
 _HEADER = """\
 # To see the other fields, run: kubectl explain ccfnetwork.spec
 # members, constitution and recoveryThreshold are initial values. After the service is created, you change them with
@@ -146,7 +146,7 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
         "kind": "Kustomization",
         **({"namespace": blueprint.namespace} if blueprint.namespace else {}),
         "resources": [MANIFEST],
-        "configurations": [_REFERENCES],
+        "configurations": [REFERENCES],
         "configMapGenerator": [
             {
                 "name": f"{blueprint.name}-{folder}",
@@ -164,7 +164,7 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
     return {
         **{f"{folder}/{name}": text for folder, files in blueprint.folders.items() for name, text in files.items()},
         MANIFEST: header + _to_yaml(network_manifest(blueprint)),
-        _REFERENCES: (resources.files(__package__) / _REFERENCES).read_text(encoding="utf-8"),
+        REFERENCES: (resources.files(__package__) / REFERENCES).read_text(encoding="utf-8"),
         "kustomization.yaml": _to_yaml(kustomization),
     }
 

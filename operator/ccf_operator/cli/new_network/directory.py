@@ -13,7 +13,7 @@ from ccf_operator.cli.arguments.key_owners import Owner, Role
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
-from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, directory_files
+from ccf_operator.cli.new_network.blueprint import REFERENCES, Blueprint, InitialMember, directory_files
 from ccf_operator.cli.new_network.options import check_blueprint
 from ccf_operator.member.durable_files import replace_file
 
@@ -78,7 +78,8 @@ def _refuse_other_files(blueprint: Blueprint, directory: Path) -> None:
             differs = os.path.lexists(file)
         except OSError as error:
             raise _unusable(directory, error) from error
-        if differs and text:  # The text of a key is empty until the key is generated.
+        # The text of a key is empty until the key is generated. REFERENCES differs between releases.
+        if differs and text and name != REFERENCES:
             fix = "Move the file away if you want to replace it, or choose another directory with --directory."
             raise Failure(Exit.USAGE, f"{file} already exists with different content.", fix)
 

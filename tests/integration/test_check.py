@@ -112,6 +112,11 @@ def test_check_reports_policy_and_quota_failures_without_changing_the_cluster(
     assert {found[check] for check in ("pod.candidate", "pod.joiner", "members.files")} == {"failure"}
     assert {found[check] for check in ("manifest.network", "manifest.config-map", "pod.copier")} == {"pass"}
     assert (found["manifest.archive"], found["pod.archive"], found["archive.ready"]) == ("pass", "pass", "skipped")
+    assert found["manifest.references"] == "failure"  # The Secret does not exist.
+
+    archive["spec"]["network"] = "bnak"
+    manifest.write_text(yaml.safe_dump({"apiVersion": labels.API_VERSION, **archive}))
+    assert "CCFNetwork bnak, which is neither" in shell(f"{block.text.strip()} -o json").stdout
 
     # Each pod fits the quota alone. Three nodes do not, because the LimitRange gives each a limit of one CPU.
     [block] = page.section("Check a network")
@@ -139,7 +144,8 @@ def test_missing_permissions_skip_checks(control_plane, namespace, members, pers
         "--kubeconfig",
         tmp_path / "unprivileged",
     ]
-    manifest = yaml.safe_dump_all(objects(namespace, members[0]))
+    volumes = [{"name": "keys", "secret": {"secretName": "keys"}}]
+    manifest = yaml.safe_dump_all(objects(namespace, members[0], volumes=volumes))
     done = subprocess.run(
         command, input=manifest, env=personal_environment, capture_output=True, text=True, check=False
     )

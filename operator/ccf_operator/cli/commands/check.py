@@ -87,11 +87,11 @@ async def check(
     namespace, manifest = await current_namespace(kubectl), Manifest()
     if filename is not None:
         manifest = parse_manifest(objects, name_of(filename), namespace, enforced=kubectl.namespace is not None)
-        if not any(name in (None, one["metadata"]["name"]) for one in manifest.networks):
+        if not (any(raw["metadata"]["name"] == name for raw in manifest.networks) if name else manifest.resources()):
             raise _missing_network(manifest, name_of(filename), name)
     checklist = Checklist(Cluster(kubectl), manifest, datetime.now(UTC), operator_image, as_operator, connectivity)
     sections = []
-    for section in await checklist.run(namespace, name):  # A manifest can name another namespace.
+    for section in await checklist.run(namespace, name, manifest.resources()):  # They can name another namespace.
         with selecting((kubectl if section.namespace == namespace else kubectl.within(section.namespace)).flags):
             sections.append(replace(section, findings=[_with_flags(one) for one in section.findings]))
     if output is Format.TEXT:

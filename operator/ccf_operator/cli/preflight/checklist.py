@@ -36,6 +36,7 @@ from ccf_operator.cli.preflight.pod_purposes import describe_pods
 from ccf_operator.cli.preflight.quota_usage import with_defaults
 from ccf_operator.cli.preflight.reachability import judge_mesh, judge_service
 from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.cli.preflight.references import check_references
 from ccf_operator.cli.preflight.sample_objects import (
     Sample,
     archive_samples,
@@ -91,15 +92,16 @@ class Checklist:
     _reserved: dict[str, list[Object]] = field(default_factory=dict)
     """By namespace, the objects that the networks checked so far have yet to create."""
 
-    async def run(self, namespace: str, name: str | None) -> list[Section]:
+    async def run(self, namespace: str, name: str | None, referring: Sequence[Object] = ()) -> list[Section]:
         """Check the manifest's networks or, without a manifest, those in the namespace. `name` selects one of them.
 
+        The references of the objects in `referring` are checked too.
         Raises Failure if that network does not exist, and KubectlFailed if the cluster is unreachable.
         """
         schemas, pods = await self.cluster.schemas(), await self.cluster.operator()
         general = self.manifest.unchecked()
         networks = [one for one in self.manifest.networks if name in (None, one["metadata"]["name"])]
-        if not networks:
+        if not self.manifest.objects:
             found = await self._existing(namespace, name)
             if isinstance(found, Refused):
                 general.append(found.finding(NETWORK))
@@ -110,7 +112,8 @@ class Checklist:
             else:
                 networks = found
         sections = []
-        for space in sorted({one["metadata"]["namespace"] for one in networks} or {namespace}):
+        spaces = {raw["metadata"]["namespace"] for raw in (networks if name else [*networks, *referring])}
+        for space in sorted(spaces or {namespace}):
             operators = pods if isinstance(pods, Refused) else installation.watching(pods, space)
             operator = None if isinstance(operators, Refused) else next(iter(operators), None)
             own = [one for one in networks if one["metadata"]["namespace"] == space]
@@ -123,6 +126,9 @@ class Checklist:
                 findings += self._without_operator()
             for check, kind in _APPLIED.items():
                 findings += [(await self._apply(check, one))[0] for one in self.manifest.of_kind(kind, space).values()]
+            for raw in referring:
+                if raw["metadata"]["namespace"] == space and (raw["kind"] != labels.KIND or raw in own):
+                    findings += [broken async for broken in check_references(self.cluster, self.manifest, raw)]
             sections.append(Section(space, None, findings))
             sections += [Section(space, one["metadata"]["name"], await self._network(one, operator)) for one in own]
             general = []

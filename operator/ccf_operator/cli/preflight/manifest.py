@@ -15,12 +15,12 @@ _CHECKED = (labels.KIND, labels.SCHEDULE_KIND, labels.ARCHIVE_KIND, "ConfigMap")
 
 @dataclass(frozen=True)
 class Manifest:
-    """The objects of a manifest. Those of the checked kinds have a name and a namespace."""
+    """The objects of a manifest. All have a name and a namespace."""
 
     objects: Sequence[Object] = ()
 
     def of_kind(self, kind: str, namespace: str) -> dict[str, Object]:
-        """Return the objects of a checked kind in a namespace, by name."""
+        """Return the objects of a kind in a namespace, by name."""
         found = (one for one in self.objects if one["kind"] == kind and one["metadata"]["namespace"] == namespace)
         return {one["metadata"]["name"]: one for one in found}
 
@@ -28,6 +28,11 @@ class Manifest:
     def networks(self) -> list[Object]:
         """The CCFNetworks."""
         return [one for one in self.objects if one["kind"] == labels.KIND]
+
+    def resources(self) -> list[Object]:
+        """Return the objects of the operator's kinds."""
+        kinds = (labels.KIND, labels.SCHEDULE_KIND, labels.ARCHIVE_KIND, labels.BACKUP_KIND, labels.DECISION_KIND)
+        return [raw for raw in self.objects if raw["kind"] in kinds]
 
     @property
     def names(self) -> frozenset[tuple[str, str]]:
@@ -38,7 +43,7 @@ class Manifest:
         """Return a finding if there are objects that the checks ignore, such as a new ResourceQuota."""
         if not (kinds := sorted({one["kind"] for one in self.objects} - {*_CHECKED})):
             return []
-        message = f"The checks ignore the manifest's objects of these kinds: {', '.join(kinds)}."
+        message = f"Except for references, the checks ignore the manifest's objects of these kinds: {', '.join(kinds)}."
         return [
             Finding("manifest.other-objects", Result.SKIPPED, message, "Apply them first, and run the check again.")
         ]
@@ -53,7 +58,9 @@ def parse_manifest(objects: Sequence[Object], file: str, namespace: str, *, enfo
             raise Failure(Exit.USAGE, f"{file} has an object without kind or metadata.", "Add the missing field.")
         name, own = metadata.get("name"), metadata.get("namespace") or namespace
         if kind not in _CHECKED:
-            found.append({"kind": kind, "metadata": {"name": str(name)}})
+            found.append(
+                {**one, "metadata": {"name": str(name or metadata.get("generateName")), "namespace": str(own)}}
+            )
             continue
         if not name or not isinstance(name, str) or not isinstance(own, str):
             fix = "Set metadata.name, and write the name and the namespace as strings."

@@ -94,7 +94,7 @@ async def judge_initial_votes(spec: CCFNetworkSpec, config_maps: Mapping[str, Ob
 async def judge_votes(spec: CCFNetworkSpec, source: str, consortium: Consortium) -> Finding:
     """Judge whether the constitution lets the members open a recovered service.
 
-    The check reads no Secret. Until the operator reports its member, the likeliest one without a share is assumed.
+    This check reads no Secret. Until the operator reports its member, the likeliest one without a share is assumed.
     """
     if not engine.IS_INSTALLED:
         return Finding(VOTES, Result.SKIPPED, f"The constitution was not evaluated. {engine.MISSING}", engine.INSTALL)

@@ -80,6 +80,11 @@ async def test_application_accepts_only_current_users_and_valid_input(sandbox, c
 
     await ccf(f"{WRITE} {carol}")
     assert json.loads(await ccf(f"{READ} {carol} --wait")) == ENTRY
+    if EXECUTABLE:
+        committed = (await node.get("/node/commit"))["transaction_id"]
+        assert "signature" in json.loads(
+            await ccf(f"call bank /node/receipt?transaction_id={committed} {carol} --wait")
+        )
     for body in ("{", "null", '{"key": "a", "value": 1}', '{"key": "a&b", "value": ""}'):
         assert "InvalidInput" in await ccf(f"call bank /app/journal -d '{body}' {carol}", Exit.REFUSED)
     assert "InvalidInput" in await ccf(f"call bank /app/journal {carol}", Exit.REFUSED)

@@ -133,7 +133,13 @@ async def check_users(service: GovernedService) -> None:
 
 
 async def check_application(service: GovernedService) -> None:
-    await service.accept(set_app({"post": ENDPOINT}))
+    implicit = {name: value for name, value in ENDPOINT.items() if name != "forwarding_required"}
+    local = implicit | {"redirection_strategy": "none"}
+    on_backup = implicit | {"redirection_strategy": "to_backup"}
+    await service.accept(set_app({"post": implicit, "get": local, "head": on_backup, "put": local | ENDPOINT}))
+    rows = await service.table("gov.endpoints")
+    stored = {route.split()[0]: json.loads(row)["forwarding_required"] for route, row in rows.items()}
+    assert stored == {b"POST": "always", b"GET": "sometimes", b"HEAD": "never", b"PUT": "always"}
     assert await call_app(service) == {"calls": 1}
     in_camel_case = (await service.get("service/javascript-app"))["endpoints"]["/count"]
     await service.accept(action("remove_js_app"))

@@ -34,6 +34,8 @@ _CCF_OBJECT = (files("ccf_operator.constitution") / "ccf_object.js").read_text(e
 _UNTRIED = "untried: "
 _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure = String(error); })"
 """Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""
+_EXPORTS = """var $state$ = {}; () => JSON.stringify(Object.getOwnPropertyNames($state$.own).map((name) =>
+  [name, !$state$.done || $state$.own[name] == null || typeof $state$.own[name] === "function"]))"""
 
 Tables = Mapping[str, Mapping[str, bytes]]
 SINGLE_KEY = "\0" * 8
@@ -106,6 +108,21 @@ def exported_functions(source: str) -> list[str]:
         raise _thrown(str(error)) from None
 
 
+def module_exports(source: str) -> dict[str, bool]:
+    """Return whether each export of an application's module can be a function. Raises Thrown if it does not compile.
+
+    The module may throw while it loads, because it can need the service. Any export can then be a function.
+    """
+    context = _context("", False, Environment({}, {}, {}, checks_constitutions=False, recovering=False))
+    body = "//" + source if source.startswith("#!") else source
+    try:
+        report = context.eval(_EXPORTS)
+        context.module(f"import * as $exports$ from '<input>'; $state$.own = $exports$; {body}\n;$state$.done = true")
+        return dict(json.loads(report()))
+    except quickjs.JSException as error:
+        raise _thrown(str(error)) from None
+
+
 def untried(reason: str) -> str | None:
     """Return the name of the unsupported CCF function that caused the error message `reason`, or None for other errors.
 
@@ -116,7 +133,7 @@ def untried(reason: str) -> str | None:
     return name.split()[0] if found else None
 
 
-def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
+def _context(source: str, apply: bool, found: Environment) -> quickjs.Context:
     context = quickjs.Context()
     context.set_memory_limit(MEMORY)
     context.set_max_stack_size(STACK)
@@ -133,6 +150,11 @@ def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
         "recovering": found.recovering,
     }
     context.eval(f"({_CCF_OBJECT})({json.dumps(given)})")
+    return context
+
+
+def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
+    context = _context(source, apply, found)
     try:
         if (evaluation := context.module(source)) is not None:
             context.eval(_WATCH)(evaluation)

@@ -128,16 +128,24 @@ def read_private_keys(content: bytes | str, name: str) -> list[PrivateKeyTypes]:
 def read_member_identity(
     certificate: bytes | str, certificate_name: str, key: bytes | str, key_name: str
 ) -> tuple[str, str]:
-    """Return a member's certificate and its signing key as PEM. Both can be in one file. Raise BadInput."""
+    """Return a member's certificate and its signing key as PEM. Raise BadInput."""
+    public, private = read_identity(certificate, certificate_name, key, key_name, "member")
+    member_key(public, certificate_name)
+    return certificate_pem(public), private_key_pem(private)
+
+
+def read_identity(
+    certificate: bytes | str, certificate_name: str, key: bytes | str, key_name: str, role: str
+) -> tuple[x509.Certificate, PrivateKeyTypes]:
+    """Return a certificate and its private key. Both can be in one file. Raise BadInput."""
     certificates, keys = read_certificates(certificate, certificate_name), read_private_keys(key, key_name)
     for candidate in certificates:
         for private in keys:
             if _try(candidate.public_key) == private.public_key():
-                member_key(candidate, certificate_name)
-                return certificate_pem(candidate), private_key_pem(private)
+                return candidate, private
     raise BadInput(
         f"{key_name} is not the key of {certificate_name}",
-        "Provide the member's certificate and the signing key that belongs to it, not the encryption key",
+        f"Provide the {role}'s certificate and the signing key that belongs to it, not the encryption key",
     )
 
 

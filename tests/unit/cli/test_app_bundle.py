@@ -7,8 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.app import run
-from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal
+from ccf_operator.constitution import engine
 from members import generate_member
 
 METADATA = {"endpoints": {"/": {"get": {"js_module": "app.js"}}}}
@@ -97,3 +100,102 @@ def test_endpoints_can_use_the_camel_case_that_ccf_reports(deploy):
     metadata = {"endpoints": {"/a": {"get": {"jsModule": "app.js"}}}}
     [action] = json.loads(deploy(APP | {"app.json": metadata}).out)["actions"]
     assert action["args"]["bundle"]["metadata"] == metadata
+
+
+def bundle_with(source, **fields):
+    modules = {
+        "app.js": source,
+        "lib/all.js": "export * from './all.js'; export * from '../b.js'; export {get as other} from '../b.js'",
+        "b.js": "export function get() {}; export default (f) => f",
+    }
+    endpoint = {"js_module": "app.js", "js_function": "get", **fields}
+    listed = [{"name": name, "module": text} for name, text in modules.items()]
+    return {"metadata": {"endpoints": {"/": {"get": endpoint}}}, "modules": listed}
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        'import w,{get as e}from"./b.js";import*as n from"b.js";import"/b.js";const t=w(e);export{t as get,n};',
+        "import {get, // it's, used\n other /* gone */ as x,} from './lib/all.js'\nexport {get} // the end",
+        "// import {gone} from './b.js'\n// we import\nimport {get} from './b.js'; export {get}",
+        "const a = `\nimport x from 'gone'`, b = /'/, c = \"import 'gone'\"; export async function get() {}",
+        "ccf.enableUntrustedDateTime(true); const rows = ccf.kv.rows; export const {get} = {get() {}}",
+        "export let get = {}; get = extension.handler()",
+        "#!/usr/bin/env node\nexport const get = await (() => {})",
+        "export {default as wrap} from './b.js'; export * as b from './b.js'; export function get() {}",
+    ],
+)
+def test_working_bundle_is_proposed_unchanged_without_a_warning(deploy, source):
+    bundle = bundle_with(source, forwarding_required="never", authn_policies=[{"all_of": ["jwt", "any_cert"]}])
+    out, err = deploy({"bundle.json": bundle}, "bundle.json")
+    assert json.dumps(json.loads(out)["actions"][0]["args"]) == json.dumps({"bundle": bundle})
+    assert not err
+
+
+@pytest.mark.parametrize(
+    ("bundle", "message"),
+    [
+        (bundle_with("function get() {} // export function get() {}"), "GET / uses get"),
+        (bundle_with("import w from './b.js'; ccf.gone(); export const put = w()"), "exports no function"),
+        (bundle_with("export const get = 1"), "exports no function"),
+        (bundle_with("export * from './lib/all.js'", js_function="put"), "exports no function"),
+        (bundle_with("import './b.js'; export function get( {}"), "not valid JavaScript"),
+        (bundle_with('let a;import{b}from"./b";' + SOURCE), "imports b, which is not in"),
+        (bundle_with("import {gone} from './lib/all.js';" + SOURCE), "lib/all.js does not export"),
+        (bundle_with("import all from './lib/all.js';" + SOURCE), "imports default"),
+        (bundle_with(SOURCE, js_module="gone.js"), "uses module gone.js"),
+        (bundle_with(SOURCE, authn_policies=["user_certs"]), "policy user_certs"),
+        (bundle_with(SOURCE, authnPolicies=[{"all_of": ["jwt", "JWT"]}]), "policy JWT"),
+    ],
+)
+def test_broken_endpoint_is_refused_however_it_is_proposed(deploy, bundle, message):
+    actions = [{"name": "set_js_app", "args": {"bundle": bundle}}]
+    assert message in deploy({"p.json": {"actions": actions}}, "p.json", Exit.USAGE).err
+    with pytest.raises(Failure, match=message):
+        read_proposal(Path("p.json"))
+    with pytest.raises(Failure, match=message):
+        check_prepared(messages.proposal(actions, 0), "message")
+
+
+@pytest.mark.parametrize(
+    ("source", "warning"),
+    [
+        ("export {get} from './b.js'", "re-exports"),
+        ("export * from './lib/all.js'", "re-exports"),
+        ("import /* unusual */ {get} from './b.js'; export {get}", "cannot analyze"),
+    ],
+)
+def test_uncertain_endpoint_is_only_a_warning(deploy, source, warning):
+    assert warning in deploy({"bundle.json": bundle_with(source)}).err
+
+
+def test_functions_are_skipped_without_the_engine(deploy, monkeypatch):
+    monkeypatch.setattr(engine, "IS_INSTALLED", False)
+    assert "skipped the check" in deploy({"bundle.json": bundle_with("")}).err
+
+
+@pytest.mark.parametrize(
+    ("fields", "added"),
+    [
+        ({}, "always"),
+        ({"redirection_strategy": "to_primary"}, "always"),
+        ({"redirection_strategy": "none"}, "sometimes"),
+        ({"redirectionStrategy": "to_backup"}, "never"),
+        ({"forwardingRequired": "never"}, None),
+    ],
+)
+def test_missing_forwarding_is_derived(deploy, fields, added):
+    [action] = json.loads(deploy({"bundle.json": bundle_with(SOURCE, **fields)}).out)["actions"]
+    assert action["args"]["bundle"]["metadata"]["endpoints"]["/"]["get"].get("forwarding_required") == added
+
+
+def test_total_size_is_refused_before_a_file_is_read(deploy, capsys):
+    deploy(APP)
+    for name in ("src/a.js", "src/b.js"):
+        with Path(name).open("wb") as file:
+            file.write(b"\xff")  # Reading this would give another error.
+            file.truncate(40_000_000)
+    assert "total size" in deploy({}, code=Exit.USAGE).err
+    assert run(["constitution", "check", "src"]) == Exit.USAGE
+    assert "total size" in capsys.readouterr().err

@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import shlex
+import tempfile
 from contextlib import AsyncExitStack
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import ensure_signing_key
 from ccf_operator.cli.commands import call as command
 from ccf_operator.cli.connections import user_requests
+from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.governance.proposal_review import review_proposal
 from simulator import http1
 from simulator.http1 import Response
 from simulator.tls import server_context
@@ -125,3 +135,73 @@ async def test_invalid_request_is_not_sent(server, options, capsys):
     assert await call(node, options) == Exit.USAGE
     assert node.requests == []
     assert "secret" not in capsys.readouterr().err
+
+
+def write_user(first_day=-1, last_day=365, encoding=Encoding.PEM):
+    """Write a user's files, and return the options that name them. The days count from today."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    name = x509.Name.from_rfc4514_string("CN=dave")
+    dates = (datetime.now(UTC) + timedelta(days=days) for days in (first_day, last_day))
+    certificate = x509.CertificateBuilder(name, name, key.public_key(), 1, *dates).sign(key, hashes.SHA256())
+    Path("cert").write_bytes(certificate.public_bytes(encoding))
+    Path("key").write_bytes(key.private_bytes(encoding, PrivateFormat.PKCS8, NoEncryption()))
+    return "--user-cert cert --user-key key"
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "latin-1"])
+async def test_text_files_are_decoded_but_the_body_is_not(server, tmp_path, capsys, encoding):
+    node = await server(Response(200))
+    user = write_user()
+    (tmp_path / "headers").write_text("A: b\r\nC: é\r\n", encoding)
+    for file in (tmp_path / "cert", tmp_path / "key"):
+        file.write_text(file.read_text(), encoding)
+    assert await call(node, f"/a {user} -H @headers -d @headers") == Exit.DONE
+    assert node.requests[0].headers["a"] == "b"
+    assert node.requests[0].body == (tmp_path / "headers").read_bytes()
+    assert not capsys.readouterr().err
+
+
+async def test_der_user_leaves_no_file_on_a_system_without_memory_files(server, tmp_path, monkeypatch):
+    node = await server(Response(200))
+    (tmp_path / "temporary").mkdir()
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "temporary"))
+    monkeypatch.delattr("os.memfd_create", raising=False)
+    assert await call(node, f"/a {write_user(encoding=Encoding.DER)}") == Exit.DONE
+    assert not list((tmp_path / "temporary").iterdir())
+
+
+@pytest.mark.parametrize(
+    ("days", "words", "added"),
+    [((-9, -1), "expired on", Exit.USAGE), ((-9, 9), "expires on", Exit.DONE), ((1, 99), "valid before", Exit.DONE)],
+)
+async def test_commands_name_the_dates_of_a_users_certificate(server, tmp_path, capsys, days, words, added):
+    node = await server(Response(401))
+    assert await call(node, f"/a {write_user(*days)}") == Exit.REFUSED
+    warning, _, error = capsys.readouterr().err.partition("responded with 401")
+    assert words in warning
+    assert words in " ".join(error.split())
+    options = ["cert", "--dry-run", "--url", f"https://{node.address}"]
+    assert await asyncio.to_thread(run, ["user", "add", "dave", "--user-cert", *options]) == added
+    assert words in capsys.readouterr().err
+    assert await asyncio.to_thread(run, ["user", "remove", *options]) == Exit.DONE
+    proposal = {"actions": [{"name": "set_user", "args": {"cert": (tmp_path / "cert").read_text()}}]}
+    console().print(*review_proposal(json.dumps(proposal).encode(), {}, "the file"))
+    assert words in capsys.readouterr().out
+
+
+async def test_wait_repeats_a_get_until_it_is_answered(server, capsys):
+    node = await server(Response(202, b"later"), Response(200, b"receipt"))
+    assert await call(node, "/a -X get --wait") == Exit.DONE
+    assert capsys.readouterr().out == "receipt"
+
+
+async def test_wait_fails_if_a_get_is_never_answered(server, capsys):
+    assert await call(await server(Response(202, b"later")), "/a --wait --timeout 1") == Exit.NOT_NOW
+    assert not capsys.readouterr().out
+
+
+@pytest.mark.parametrize("options", ["/a", "/a -d 1 --wait", "/a -X DELETE --wait"])
+async def test_other_accepted_requests_are_not_repeated(server, options):
+    node = await server(Response(202, b"", WRITTEN.headers), Response.json({"status": "Committed"}))
+    assert await call(node, options) == Exit.DONE
+    assert [request.target for request in node.requests].count("/a") == 1

@@ -67,6 +67,12 @@ def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None
     return text
 
 
+def check_total_size(files: Iterable[Path], limit: limits.Limit, what: str) -> None:
+    """Raise Failure if the regular files together exceed `limit`. This reads none of them."""
+    with refusing_bad_input():
+        limit.check(sum(os.path.getsize(file) for file in files if os.path.isfile(file)), f"The total size of {what}")
+
+
 def script_files(paths: Iterable[Path]) -> list[Path]:
     """Replace each directory with its .js files in alphabetical order. Raises Failure if it has none."""
     files: list[Path] = []
@@ -77,6 +83,7 @@ def script_files(paths: Iterable[Path]) -> list[Path]:
         if not found:
             raise Failure(Exit.USAGE, f"Directory {path} contains no .js file.", "Check the path.")
         files += found
+    check_total_size(files, limits.PROPOSAL, "the constitution's files")
     return files
 
 

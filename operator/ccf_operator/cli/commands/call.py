@@ -9,6 +9,7 @@ import ssl
 import sys
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Annotated
@@ -27,15 +28,17 @@ from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.connections.user_requests import (
     CHECK_FIRST,
     UserRequest,
+    present_user,
     send_to_network,
     send_to_url,
     tls_context,
 )
-from ccf_operator.cli.display.terminal import error_console, escape_controls
+from ccf_operator.cli.display.terminal import error_console, escape_controls, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.knowledge import load_service_certificate
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import BadInput, decode_text
 
 _TX_ID = "x-ms-ccf-transaction-id"
 _HEADER = re.compile(rb"(?!content-length:|transfer-encoding:)([\w!#$%&'*+.^`|~-]+):([\t -~\x80-\xff]*)", re.IGNORECASE)
@@ -52,7 +55,7 @@ Headers = Annotated[
     typer.Option("--header", "-H", metavar="HEADER", help="'Name: value' or @FILE. You can repeat this option."),
 ]
 Anonymous = Annotated[bool, typer.Option("--anonymous", help="Do not present the saved user's certificate.")]
-Wait = Annotated[bool, typer.Option("--wait", help="Wait until the transaction is committed.")]
+Wait = Annotated[bool, typer.Option("--wait", help="Wait for the commit, and repeat a GET while its status is 202.")]
 Timeout = Annotated[
     int, typer.Option(metavar="SECONDS", min=1, max=86400, help="Limit for each wait: opening, response and commit.")
 ]
@@ -86,7 +89,10 @@ async def call(
     if anonymous and identity != UserOptions():
         raise Failure(Exit.USAGE, "You cannot specify both --anonymous and a user.", "Omit one of them.")
     request, user = _request(method, path, headers or [], data, timeout), await identity.files(target)
-    context = tls_context(None if anonymous else user or (await saved_keys.load(target)).user)
+    user = None if anonymous else user or (await saved_keys.load(target)).user
+    context = tls_context(None)
+    validity = present_user(context, user) if user is not None else None
+    is_read = request.method.upper() in ("GET", "HEAD")
     service = load_service_certificate(known_service) if known_service is not None else None
     async with routes(target.kubectl, connectivity) as open_routes:
         if target.url is None:
@@ -100,10 +106,12 @@ async def call(
             fix = f"Add --known-service FILE. To get the certificate, run: {target.command('cert')}"
             raise Failure(Exit.USAGE, "With --url, the plugin needs the service certificate.", fix)
         context.load_verify_locations(cadata=service)
-        url, response, body = await _send_when_open(send, time.monotonic() + timeout)
+        url, response, body = await _send_until_answered(send, time.monotonic() + timeout, polls=wait and is_read)
         _print_body(body)
-        _require_success(response)
-        if wait:
+        _require_success(response, validity)
+        if is_read and response.status_code == httpx.codes.ACCEPTED:
+            warn("The result is not ready yet (202 Accepted). To wait for it, add --wait.")
+        if wait and (_TX_ID in response.headers or not is_read):
             await _wait_for_commit(url, context, response.headers.get(_TX_ID), timeout)
 
 
@@ -112,17 +120,27 @@ def _request(method: str | None, path: str, headers: list[str], data: str | None
         raise Failure(Exit.USAGE, "The path is invalid or too long.", "Start it with one slash, and write # as %23.")
     if method is not None and not re.fullmatch("[A-Za-z]+", method):
         raise Failure(Exit.USAGE, f"{method!r} is not an HTTP method.", "Specify a method such as GET or POST.")
-    parsed = httpx.Headers([_header(_content(one, "the header").strip()) for one in headers])
+    parsed = httpx.Headers([_header(line, value) for value in headers for line in _header_lines(value)])
     if data is not None:
         parsed.setdefault("content-type", "application/json")
     method = method or ("GET" if data is None else "POST")
     return UserRequest(method, path, parsed, _content(data or "", "the request body"), timeout)
 
 
-def _header(line: bytes) -> tuple[bytes, bytes]:
+def _header_lines(value: str) -> list[bytes]:
+    content = _content(value, "the header")
+    if not value.startswith("@"):
+        return [content.strip()]
+    with suppress(BadInput):  # HTTP also allows Latin-1.
+        content = decode_text(content, value).encode()
+    return re.split(rb"[\r\n]+", content.strip())
+
+
+def _header(line: bytes, value: str) -> tuple[bytes, bytes]:
     if (found := _HEADER.fullmatch(line)) is None:  # The message omits the header, which can contain a token.
         fix = "Write it on one line as 'Name: value'. Do not set Content-Length or Transfer-Encoding."
-        raise Failure(Exit.USAGE, "A header is invalid.", fix)
+        where = f" in {value[1:]}" if value.startswith("@") else ""
+        raise Failure(Exit.USAGE, f"A header{where} is invalid.", fix)
     return found[1], found[2].strip()
 
 
@@ -130,18 +148,24 @@ def _content(value: str, what: str) -> bytes:
     return read_bytes(Path(value[1:]), what, limits.APPLICATION_BODY) if value.startswith("@") else os.fsencode(value)
 
 
-async def _send_when_open(
-    send: Callable[[], Awaitable[tuple[str, httpx.Response]]], deadline: float
+async def _send_until_answered(
+    send: Callable[[], Awaitable[tuple[str, httpx.Response]]], deadline: float, *, polls: bool
 ) -> tuple[str, httpx.Response, bytes]:
-    """Send until the application is open. After the last recovery share, CCF first reads the private ledger."""
+    """Send until the application is open. After the last recovery share, CCF first reads the private ledger.
+
+    With `polls`, also repeat the request while CCF fetches a receipt or historical state.
+    """
     while True:
         url, response = await send()
         body = b"".join(response.iter_raw())
-        if response.status_code != 404 or not re.match(rb'\s*{\s*"error":\s*{\s*"code":\s*"FrontendNotOpen"', body):
+        if response.status_code == 404 and re.match(rb'\s*{\s*"error":\s*{\s*"code":\s*"FrontendNotOpen"', body):
+            if time.monotonic() >= deadline:
+                raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
+            error_console().print("The service is not open yet and did not run the request. Retrying.")
+        elif not polls or response.status_code != httpx.codes.ACCEPTED:
             return url, response, body
-        if time.monotonic() >= deadline:
-            raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
-        error_console().print("The service is not open yet and did not run the request. Retrying.")
+        elif time.monotonic() >= deadline:
+            raise Failure(Exit.NOT_NOW, "The result is still not ready (202 Accepted).", "Retry, or raise --timeout.")
         await asyncio.sleep(1)
 
 
@@ -153,12 +177,13 @@ def _print_body(body: bytes) -> None:
     sys.stdout.flush()
 
 
-def _require_success(response: httpx.Response) -> None:
+def _require_success(response: httpx.Response, validity: str | None) -> None:
     if response.is_success:
         return
     fix = CHECK_FIRST if response.is_server_error else "Check the request and the body of the response."
     if response.status_code == httpx.codes.UNAUTHORIZED:
         fix = "Specify a user that the members have added, with --user or with --user-cert and --user-key."
+        fix = f"{validity} CCF accepts it only while it is valid. {fix}" if validity else fix
     raise Failure(Exit.REFUSED, f"The service responded with {response.status_code} {response.reason_phrase}.", fix)
 
 

@@ -36,6 +36,7 @@ from ccf_operator.cli.governance.identity import load_encryption_public_key
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
+from ccf_operator.cli.governance.user_validity import refuse_expired
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.member.durable_files import replace_file
@@ -62,6 +63,7 @@ class Change:
     action: Action | None
     resolve: Callable[[Session], Awaitable[Action | str]]
     afterwards: Callable[[], Awaitable[None]] | None = None
+    is_checked: bool = False
 
     async def build(self, session: Session, member: str) -> SigningRequest | str:
         """Build the proposal, or a vote if the same proposal is open."""
@@ -69,7 +71,7 @@ class Change:
         action = await self.resolve(session)
         if isinstance(action, str):
             return action
-        actions = checked_actions([action], "the proposal")
+        actions = [action] if self.is_checked else checked_actions([action], "the proposal")
         await participants.warn_about_shared_keys(session, actions)
         return await proposal_messages.propose_or_vote(session, actions, member, "the proposal that --dry-run prints")
 
@@ -97,7 +99,7 @@ class DeployApp:
     async def change(self, target: Target, *, dry_run: bool) -> Change:
         if (path := app_bundle.locate_app(self.path)) != self.path:
             _note(f"Using the build in {path}.")
-        action = app_bundle.read_app(path)
+        [action] = checked_actions([app_bundle.read_app(path)], name_of(path))
         size = len(messages.proposal([action], 0).payload)
         limits.PROPOSAL.check(size, name_of(path))
         if size > _DEFAULT_PAYLOAD_LIMIT:
@@ -109,7 +111,7 @@ class DeployApp:
         async def resolve(session: Session) -> Action:
             return action
 
-        return Change(action, resolve)
+        return Change(action, resolve, is_checked=True)
 
 
 @dataclass(frozen=True)
@@ -133,6 +135,8 @@ class AddUser:
         given = participants.read_certificate(self.user_cert) if self.user_cert else _local_certificate(files)
         if given and self.user_cert is None:
             key_owners.report_reuse(files.public.parent, self.user)
+        if given and dry_run and (warning := refuse_expired(given)):  # Otherwise, the review shows the warning.
+            warn(warning)
 
         async def resolve(session: Session) -> Action | str:
             nonlocal files
@@ -154,8 +158,9 @@ class AddUser:
                 pem = participants.read_certificate(files.public)
                 _note(f"The key of user {self.user} (ID {member_id(pem)}) is in {files.private}.")
             current = users.get(member_id(pem))
+            validity = refuse_expired(pem) if current is None or data is None else None
             if current is not None and (data is None or _same({"user_data": data}, current.details)):
-                return f"{self.user} is already a user."
+                return f"{self.user} is already a user. {validity or ''}".strip()
             return actions.set_user(pem, data)
 
         async def remember() -> None:

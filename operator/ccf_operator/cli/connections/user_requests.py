@@ -7,24 +7,34 @@ A request is sent again only if CCF responded that it did not run it.
 from __future__ import annotations
 
 import asyncio
+import os
+import secrets
 import ssl
+import sys
+import tempfile
 from collections import deque
-from contextlib import aclosing, suppress
+from contextlib import ExitStack, aclosing, suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
 
 import httpcore
 import httpx
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat
 
 from ccf_operator.ccf.dialing import CONNECTION_ATTEMPTS, FAILURES, ONE_NODE, Route, dial, routes_to
 from ccf_operator.ccf.http import why
 from ccf_operator.ccf.proven_connection import ProvenConnection
 from ccf_operator.cli.arguments.saved_keys import UserFiles
+from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import NoRoute, Routes
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.user_validity import validity_warning
 from ccf_operator.cli.sessions.service import expected_service
-from ccf_operator.inputs import limits
+from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.connection import parse_url
 from ccf_operator.model.names import CLIENT_PORT
@@ -54,15 +64,33 @@ def tls_context(user: UserFiles | None) -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_flags |= _NO_CHECK_TIME
     if user is not None:
-        try:
-            context.load_cert_chain(user.cert, user.key, password="")
-        except OSError as error:
-            raise Failure(
-                Exit.USAGE if isinstance(error, ssl.SSLError) else Exit.NOT_FOUND,
-                f"Cannot load a user from {user.cert} and {user.key}: {error.strerror}",
-                "Provide a PEM certificate and the unencrypted PEM key that belongs to it.",
-            ) from error
+        present_user(context, user)
     return context
+
+
+def present_user(context: ssl.SSLContext, user: UserFiles) -> str | None:
+    """Load a user's files into a context. Print and return any warning about the dates. Raises Failure."""
+    public = read_bytes(user.cert, "the user's certificate")
+    private = public if user.key == user.cert else read_bytes(user.key, "the user's key")  # a pipe is read once
+    with refusing_bad_input():
+        certificate, key = user_keys.read_identity(public, name_of(user.cert), private, name_of(user.key), "user")
+    # `ssl` loads only files. The copy is encrypted with a password that never leaves this process.
+    password = secrets.token_hex().encode()
+    encrypted = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(password))
+    try:
+        with ExitStack() as stack:
+            if sys.platform == "linux" and hasattr(os, "memfd_create"):  # A container may have no writable directory.
+                copy = Path(f"/proc/self/fd/{stack.enter_context(open(os.memfd_create('user'), 'rb')).fileno()}")
+            else:
+                copy = Path(stack.enter_context(tempfile.TemporaryDirectory()), "user.pem")
+            copy.write_bytes(certificate.public_bytes(Encoding.PEM) + encrypted)
+            context.load_cert_chain(copy, password=password)
+    except OSError as error:
+        problem = f"Cannot use {user.cert} and {user.key} for TLS: {error.strerror}"
+        raise Failure(Exit.USAGE, problem, "Use an ECDSA key, or an RSA key of 2048 bits or more.") from error
+    if warning := validity_warning(user_keys.certificate_pem(certificate), datetime.now(UTC)):
+        warn(f"{warning} To replace it, see docs/operate/manage-users.md.")
+    return warning
 
 
 async def send_to_network(

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import os
-import posixpath
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from ccf_operator.ccf.governance.actions import set_js_app
 from ccf_operator.ccf.governance.messages import Action
-from ccf_operator.cli.arguments.user_files import name_of, read_bytes
+from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes
+from ccf_operator.cli.governance.app_check import endpoints_in
+from ccf_operator.cli.governance.app_modules import resolve
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_keys import embeds_private_key
 from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
@@ -43,7 +43,8 @@ def read_app(path: Path) -> Action:
     if not os.path.isfile(file):
         raise BadInput(f"Directory {path} contains neither app.json nor dist/app.json", f"{_FORMS}. {_BUILD}")
     metadata = parse_json(_read(file), str(file))
-    return set_js_app(metadata, _read_modules(path / "src", _entry_modules(metadata, str(file))))
+    entries = {module for _, module, _ in endpoints_in(metadata, str(file))}
+    return set_js_app(metadata, _read_modules(path / "src", entries))
 
 
 def _read_bundle(file: Path) -> Action:
@@ -56,26 +57,7 @@ def _read_bundle(file: Path) -> Action:
     bundle = args.get("bundle")
     if not isinstance(bundle, dict) or not isinstance(bundle.get("modules"), list):
         raise BadInput(f"{name} is not an application bundle", _FORMS)
-    modules: dict[str, str] = {}
-    for index, one in enumerate(bundle["modules"]):
-        match one:
-            case {"name": str(module), "module": str(source)} if module not in modules:
-                modules[module] = source
-            case _:
-                raise BadInput(f'modules[{index}] in {name} needs a unique "name" and a "module"', "Rebuild the bundle")
-    if missing := _entry_modules(bundle.get("metadata"), name) - modules.keys():
-        raise BadInput(f"An endpoint uses module {min(missing)}, which is not in {name}", "Rebuild the bundle")
     return {"name": "set_js_app", "args": args}
-
-
-def _entry_modules(metadata: Any, name: str) -> set[str]:
-    """Return the modules that the endpoints name. The constitution validates the rest of the metadata."""
-    try:
-        endpoints = (one for methods in metadata["endpoints"].values() for one in methods.values())
-        return {str(one.get("jsModule") or one["js_module"]) for one in endpoints}
-    except (AttributeError, KeyError, TypeError):
-        shape = 'Use this form: {"endpoints": {"/path": {"get": {"js_module": "app.js", ...}}}}'
-        raise BadInput(f"{name} does not define valid endpoints", shape) from None
 
 
 def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
@@ -88,28 +70,25 @@ def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
         raise BadInput(f"An endpoint uses {min(missing)}, but {root} has no such JavaScript file", _BUILD)
     pending = entries | {name for name in available if not re.search(r"(^|/)(\.|node_modules/)", name)}
     modules: dict[str, str] = {}
+    measured: set[str] = set()
     while pending:
+        if not pending <= measured:
+            measured |= pending
+            check_total_size((root / name for name in measured), limits.PROPOSAL, f"the modules in {root}")
         name = pending.pop()
         if not Path(os.path.realpath(root / name)).is_relative_to(root.resolve()):
             raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
         source = modules[name] = _read(root / name)
         for specifier in filter(None, _STATIC_IMPORT.findall(source)):
-            if _resolve(specifier, name) not in available:
+            if resolve(specifier, name) not in available:
                 raise BadInput(f"{root / name} imports {specifier}, but {root} has no such JavaScript file", _BUILD)
-        pending |= ({_resolve(one, name) for one in _POSSIBLE_IMPORT.findall(source)} & available) - modules.keys()
+        pending |= ({resolve(one, name) for one in _POSSIBLE_IMPORT.findall(source)} & available) - modules.keys()
     return dict(sorted(modules.items()))
 
 
 def _javascript_files(root: Path) -> Iterator[str]:
     for directory, _, files in os.walk(root):
         yield from (Path(directory, file).relative_to(root).as_posix() for file in files if file.endswith(_SUFFIXES))
-
-
-def _resolve(specifier: str, importer: str) -> str:
-    """Return the module that CCF loads for an import. It adds no suffix and searches no packages."""
-    if specifier.startswith("."):
-        return posixpath.normpath(posixpath.join(posixpath.dirname(importer), specifier))
-    return specifier.removeprefix("/")
 
 
 def _read(file: Path) -> str:

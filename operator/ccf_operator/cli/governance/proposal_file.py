@@ -16,6 +16,7 @@ from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import try_constitution, warn_about
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance.app_check import check_and_complete
 from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import decode_text, parse_json
@@ -113,6 +114,9 @@ def _action(action: Any, place: str, name: str) -> Action:
         _require_exports(args["constitution"], list(engine.Function), f"{place}.args.constitution in {name}", fix)
         if engine.IS_INSTALLED:
             warn_about(try_constitution(args["constitution"], NEWEST, make_sample()))
+    match action:  # A custom constitution can define another form of bundle.
+        case {"name": "set_js_app", "args": {"bundle": {"modules": list()} as bundle}}:
+            check_and_complete(bundle, name)
     if not args or action["name"] not in (ActionName.SET_MEMBER, "set_user"):
         return action
     args = dict(args)

@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any
 
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
@@ -21,6 +22,7 @@ from rich.text import Text
 from ccf_operator.ccf.governance.action_descriptions import combination_warnings, known_description, power_warnings
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.cli.display.output import Commands, marked
+from ccf_operator.cli.governance.user_validity import validity_warning
 from ccf_operator.inputs import limits
 
 _MAX_TEXT = 200
@@ -78,6 +80,10 @@ def review_proposal(
     for number, action in enumerate(proposal["actions"], 1):
         parts += [marked(f"{number}.", _headline(action, names)), _arguments(action, full)]
         warnings += power_warnings(action)
+        match action:
+            case {"name": "set_user", "args": {"cert": str(pem)}}:
+                with suppress(ValueError):
+                    warnings += filter(None, [validity_warning(pem, datetime.now(UTC))])
     warnings += combination_warnings(proposal["actions"])
     if len(proposal) > 1:
         others = _Values(full)

@@ -23,7 +23,7 @@ from ccf_operator.ccf.attestation_log import logged_quote
 from ccf_operator.ccf.response_parsing import parse_nodes
 from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.cli.arguments.options import AttestationOptions
-from ccf_operator.cli.arguments.user_files import name_of, read_bytes, read_text, refusing_bad_input
+from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes, read_text, refusing_bad_input
 from ccf_operator.cli.sessions.access import NoLog
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits
@@ -66,6 +66,7 @@ class Attester:
     def load(cls, options: AttestationOptions) -> Attester:
         """Read the files that the options name. Raises Failure if one is invalid."""
         policy, certificates, reports = None, [], []
+        check_total_size(options.endorsements or (), limits.KEY_FILE, "the endorsements")
         with refusing_bad_input():
             if (file := options.policy) is not None:
                 policy = parse_policy(read_bytes(file, "the policy", limits.ATTESTATION_POLICY), name_of(file))

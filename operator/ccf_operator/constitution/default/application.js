@@ -29,10 +29,14 @@ function ensureDistinct(names, kind) {
 
 const modulePath = (name) => (name.startsWith("/") ? name : `/${name}`);
 
+// Nodes before CCF 7.0.19 need forwarding_required. The default redirection strategy is to_primary.
+const FORWARDING = { none: "sometimes", to_backup: "never" };
+
 function endpointRows(bundle) {
   return Object.entries(bundle.metadata.endpoints).flatMap(([url, methods]) =>
     Object.entries(methods).map(([method, given]) => {
       const endpoint = inSnakeCase(given);
+      endpoint.forwarding_required ??= FORWARDING[endpoint.redirection_strategy] ?? "always";
       return [`${method.toUpperCase()} ${url}`, { ...endpoint, js_module: modulePath(endpoint.js_module) }];
     }),
   );
@@ -48,7 +52,7 @@ const endpointFields = withFields({
   js_module: text,
   js_function: text,
   mode: oneOf("readonly", "readwrite", "historical"),
-  forwarding_required: oneOf("always", "sometimes", "never"),
+  forwarding_required: optional(oneOf("always", "sometimes", "never")),
   redirection_strategy: optional(oneOf("none", "to_primary", "to_backup")),
   authn_policies: listOf(authenticationPolicy),
   interpreter_reuse: optional(withFields({ key: string })),

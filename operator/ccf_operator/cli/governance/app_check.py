@@ -1,0 +1,106 @@
+"""Checks what an application's endpoints refer to. CCF finds most of these faults only when a request arrives."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from ccf_operator.cli.display.terminal import warn
+from ccf_operator.cli.governance.app_modules import Module, analyze
+from ccf_operator.constitution import engine
+from ccf_operator.inputs.user_text import BadInput
+
+_POLICIES = ("user_cert", "member_cert", "any_cert", "jwt", "user_cose_sign1", "no_auth")
+_FORWARDING = {"none": "sometimes", "to_backup": "never"}
+"""By redirection strategy. Other endpoints are always forwarded. The default constitution has the same rule."""
+_REBUILD = "Correct the name, or rebuild the bundle"
+
+
+def endpoints_in(metadata: Any, name: str) -> Iterator[tuple[str, str, dict[str, Any]]]:
+    """Yield the route, the module and the fields of each endpoint. Raises BadInput."""
+    try:
+        for path, methods in metadata["endpoints"].items():
+            for method, fields in methods.items():
+                module = fields.get("jsModule") or fields["js_module"]
+                yield f"{method.upper()} {path}", module.removeprefix("/"), fields
+    except (AttributeError, KeyError, TypeError):
+        shape = 'Use this form: {"endpoints": {"/path": {"get": {"js_module": "app.js", ...}}}}'
+        raise BadInput(f"{name} does not define valid endpoints", shape) from None
+
+
+def check_and_complete(bundle: dict[str, Any], name: str) -> None:
+    """Add `forwarding_required` where it is missing. Raises BadInput if an endpoint cannot work."""
+    sources: dict[str, str] = {}
+    for index, entry in enumerate(bundle["modules"]):
+        match entry:
+            case {"name": str(module), "module": str(source)} if module.removeprefix("/") not in sources:
+                sources[module.removeprefix("/")] = source
+            case _:
+                raise BadInput(f'modules[{index}] in {name} needs a unique "name" and a "module"', "Rebuild the bundle")
+    handlers = {}
+    for route, module, fields in endpoints_in(bundle.get("metadata"), name):
+        if module not in sources:
+            raise BadInput(f"{route} uses module {module}, which is not in {name}", _REBUILD)
+        _check_policies(fields.get("authnPolicies") or fields.get("authn_policies") or [], route)
+        # The constitution refuses an endpoint that has no function, and validates the other fields.
+        if function := fields.get("jsFunction") or fields.get("js_function"):
+            handlers[route] = (module, str(function))
+            if fields.get("forwardingRequired") is None and fields.get("forwarding_required") is None:
+                strategy = fields.get("redirectionStrategy") or fields.get("redirection_strategy")
+                fields["forwarding_required"] = _FORWARDING.get(str(strategy), "always")
+    if engine.IS_INSTALLED:
+        _check_links(handlers, _load((module for module, _ in handlers.values()), sources))
+    else:
+        warn(f"{name}: skipped the check of its functions and imports. {engine.MISSING} {engine.INSTALL}")
+
+
+def _check_policies(policies: object, route: str) -> None:
+    match policies:
+        case list(parts) | {"all_of": list(parts)}:
+            for part in parts:
+                _check_policies(part, route)
+        case _ if policies not in _POLICIES:
+            fix = f"Use one of {', '.join(_POLICIES)}"
+            raise BadInput(f"{route} uses the unknown authentication policy {policies}", fix)
+
+
+def _load(entries: Iterable[str], sources: dict[str, str]) -> dict[str, Module]:
+    """Analyze these modules and everything that they import."""
+    modules: dict[str, Module] = {}
+    pending = set(entries)
+    while pending:
+        name = min(pending)
+        try:
+            modules[name] = analyze(name, sources[name])
+        except engine.Thrown as error:
+            raise BadInput(f"Module {name} is not valid JavaScript: {error}", "Correct the module") from None
+        if missing := modules[name].imports.keys() - sources.keys():
+            raise BadInput(f"Module {name} imports {min(missing)}, which is not in the bundle", _REBUILD)
+        if modules[name].exports is None:
+            warn(f"The plugin cannot analyze module {name}, and skipped the check of its exports.")
+        pending = (pending | modules[name].imports.keys()) - modules.keys()
+    return modules
+
+
+def _check_links(handlers: dict[str, tuple[str, str]], modules: dict[str, Module]) -> None:
+    def may_export(name: str, export: str, seen: set[str]) -> bool:
+        seen.add(name)
+        module = modules[name]
+        if module.exports is None or export in module.exports or export in module.reexports:
+            return True
+        others = (other for other in module.star_sources if other not in seen)
+        return export != "default" and any(may_export(other, export, seen) for other in others)
+
+    for name, module in modules.items():
+        for origin, needed in module.imports.items():
+            if missing := [export for export in needed if not may_export(origin, export, set())]:
+                raise BadInput(f"Module {name} imports {min(missing)}, which {origin} does not export", _REBUILD)
+    for route, (name, function) in handlers.items():
+        if (own := modules[name].exports) is None or own.get(function):
+            continue
+        if function in own or not may_export(name, function, set()):
+            raise BadInput(f"{route} uses {function}, but {name} exports no function with that name", _REBUILD)
+        warn(
+            f"{route} uses {function}, which {name} re-exports with 'export ... from'. On some CCF versions, a request "
+            "then fails and may crash the node. Set js_module to the module that defines the function."
+        )

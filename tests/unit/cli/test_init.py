@@ -76,13 +76,13 @@ def test_constitution_that_needs_no_votes_gets_a_warning_in_init_and_in_a_propos
 
 
 @pytest.mark.parametrize(("second", "kind"), [("old.pem", "signing"), ("b_cert.pem,a_enc_pubk.pem", "encryption")])
-def test_two_members_with_one_key_are_refused(second, kind, capsys):
+def test_two_members_with_one_key_get_one_warning(second, kind, capsys):
     ensure_signing_key(Path(), "a").public.rename("old.pem")
     ensure_signing_key(Path(), "a")
     ensure_signing_key(Path(), "b")
     ensure_encryption_key(Path(), "a")
-    assert run([*INIT, "--member=a=a_cert.pem,a_enc_pubk.pem", f"--member=b={second}"]) == Exit.USAGE
-    assert f"same {kind} key" in capsys.readouterr().err
+    assert run([*INIT, "--member=a=a_cert.pem,a_enc_pubk.pem", f"--member=b={second}"]) == Exit.DONE
+    assert capsys.readouterr().err.count(f"same {kind} key") == 1
 
 
 def test_private_key_in_a_supplied_certificate_file_is_not_copied():

@@ -80,6 +80,24 @@ def test_repeated_init_in_a_new_cluster_reports_that_it_keeps_the_keys_of_the_di
     assert "Reusing the key of member alice (cluster https://a.example" in ccf(INIT).err
 
 
+def test_init_in_a_directory_from_another_computer_generates_no_keys(ccf):
+    ccf(INIT)
+    shutil.rmtree(config_directory())
+    assert "alice_cert.pem" in ccf(INIT, Exit.USAGE).err
+    assert not config_directory().exists()
+
+
+def test_init_needs_no_usable_output_from_kubectl(ccf):
+    Path("kubeconfig.json").write_text("A wrapper's greeting")
+    ccf(INIT)
+
+
+def test_password_in_the_address_of_a_cluster_is_not_stored_or_printed(ccf):
+    use_cluster("https://admin:hunter22@a.example")
+    outputs = [*ccf(INIT), *ccf(INIT), *ccf("keys save bank --member alice"), *ccf("keys show bank -o json")]
+    assert "hunter22" not in "".join(outputs + [file.read_text() for file in config_directory().rglob("*.json")])
+
+
 def test_member_key_is_not_found_as_a_user(ccf):
     ccf(INIT)
     assert "no key for user alice" in ccf("keys save bank --user alice", Exit.NOT_FOUND).err
@@ -99,7 +117,7 @@ def test_unrecorded_keys_stay_usable_but_are_not_given_to_a_new_user(ccf):
     [
         ({}, {"server": "https://b.example"}, False),
         ({}, {"authority": "rotated"}, True),
-        ({}, {"context": "renamed"}, True),
+        ({}, {"context": "another-member"}, False),
         ({"server": LOCAL}, {"server": "https://127.0.0.1:2"}, True),
         ({"server": LOCAL}, {"server": LOCAL, "authority": "other"}, False),
     ],

@@ -46,7 +46,7 @@ class Owner(BaseModel):
 
 async def network_of(target: Target) -> dict[str, str]:
     """Identify the network as far as possible. `init` and dry runs need neither kubectl nor a kubeconfig."""
-    with suppress(Failure, KubectlFailed, OSError):
+    with suppress(Failure, KubectlFailed, OSError, ValueError):
         return await target.identify()
     return {"cluster": "", "namespace": target.kubectl.namespace or "default", "name": target.label}
 

@@ -50,7 +50,7 @@ async def load(target: Target) -> SavedKeys:
     """Return the saved paths, if any. Raises Failure if the file is invalid."""
     if not _directory().is_dir():  # This saves a kubectl call.
         return SavedKeys()
-    return _read(await _network(target), await _context_names(target))
+    return _read(await _network(target))
 
 
 async def complete_member(target: Target, given: dict[str, Path | None]) -> dict[str, Path | None]:
@@ -86,7 +86,7 @@ async def forget(target: Target) -> None:
     """Delete the saved paths, but not the files that they name. Raises Failure."""
     network = await _network(target)
     with writing_to(_directory()):
-        _write(SavedKeys(network=network))  # An empty record also hides the files that `_read` falls back to.
+        _write(SavedKeys(network=network))  # An empty record also hides the file that `_read` falls back to.
 
 
 def read_record(file: Path, model: type[_Record], stored: StoredFormat) -> _Record | None:
@@ -105,26 +105,19 @@ def read_record(file: Path, model: type[_Record], stored: StoredFormat) -> _Reco
 
 async def _update(target: Target, **changes: BaseModel) -> None:
     network = await _network(target)
-    contexts = await _context_names(target)
     with writing_to(_directory()):
-        _write(_read(network, contexts).model_copy(update={"network": network, **changes}))
+        _write(_read(network).model_copy(update={"network": network, **changes}))
 
 
 def _write(saved: SavedKeys) -> None:
     replace_file(_file(saved.network), saved.model_dump_json(indent=2).encode())
 
 
-def _read(network: dict[str, str], contexts: set[str]) -> SavedKeys:
-    """Return the network's record, or else that of release 0.3.0, or else that of a context that was renamed."""
+def _read(network: dict[str, str]) -> SavedKeys:
+    """Return the network's record, or else that of release 0.3.0."""
     for file in (_file(network), _shared_file(network)):
         if (saved := read_record(file, SavedKeys, SAVED_KEYS)) and saved.network.items() <= network.items():
             return saved
-    for file in sorted(_directory().glob("*.json"), key=os.path.getmtime, reverse=True):
-        with suppress(Failure):
-            saved = read_record(file, SavedKeys, SAVED_KEYS) or SavedKeys()
-            context = saved.network.get("context", "")
-            if context not in contexts and saved.network == network | {"context": context}:
-                return saved
     return SavedKeys()
 
 
@@ -135,11 +128,6 @@ async def _network(target: Target) -> dict[str, str]:
         config = json.loads(await target.kubectl.config)
         network["context"] = target.kubectl.context or config.get("current-context", "")
     return network
-
-
-async def _context_names(target: Target) -> set[str]:
-    config = json.loads(await target.kubectl.config) if target.url is None else {}
-    return {entry["name"] for entry in config.get("contexts") or ()}
 
 
 def _directory() -> Path:

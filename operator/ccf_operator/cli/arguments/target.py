@@ -56,6 +56,7 @@ class Target:
         context = contexts.get(self.kubectl.context or config.get("current-context"), {})
         cluster = clusters.get(context.get("cluster"), {})
         server = cluster.get("server", "").rstrip("/").removesuffix(":443")
+        server = re.sub("[^/]*@", "", server)  # The result is stored and printed, so omit a password.
         ca_file = cluster.get("certificate-authority", "")
         authority = ca_file if os.path.isabs(ca_file) else cluster.get("certificate-authority-data")
         if authority and _LOCAL_SERVER.fullmatch(server):

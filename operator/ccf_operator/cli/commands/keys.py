@@ -23,7 +23,6 @@ from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_key, load_member, parse_certificate
-from ccf_operator.cli.governance.participants import read_certificate
 from ccf_operator.cli.governance.proposal_messages import encrypted_share
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.governance_checks import why_not_active
@@ -70,7 +69,7 @@ async def save(
         load_encryption_key(enc_key)
     if cert is not None:
         if key is None:
-            parse_certificate(read_certificate(cert), str(cert))
+            load_certificate(cert)
         else:
             load_member(cert, key)
         await saved_keys.save_member(target, cert, key, enc_key)

@@ -5,17 +5,20 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 from dataclasses import replace
+from itertools import combinations
 from pathlib import Path
 
 from ccf_operator.cli.arguments import key_owners
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.arguments.key_owners import Owner, Role
 from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import REFERENCES, Blueprint, InitialMember, directory_files
 from ccf_operator.cli.new_network.options import check_blueprint
 from ccf_operator.member.durable_files import replace_file
+from ccf_operator.model.identity import key_fingerprint
 
 
 async def with_generated_keys(target: Target, blueprint: Blueprint, directory: Path) -> Blueprint:
@@ -23,15 +26,20 @@ async def with_generated_keys(target: Target, blueprint: Blueprint, directory: P
     _refuse_other_files(blueprint, directory)
     network = await key_owners.network_of(target)
     members = {member.name: member for member in blueprint.members}
+    earlier = {name: _earlier_owner(target, name, directory) for name in members if not members[name].certificate}
     directories = {}
-    for member in blueprint.members:
-        if not member.certificate:
-            owner = Owner(role=Role.OPERATOR if member.is_operator else Role.MEMBER, name=member.name, network=network)
-            with key_owners.reserving(target, _earlier_owner(target, member.name, directory) or owner) as place:
-                members[member.name] = _with_keys(member, place)
-                directories[member.name] = place
+    for name, owner in earlier.items():
+        role = Role.OPERATOR if members[name].is_operator else Role.MEMBER
+        with key_owners.reserving(target, owner or Owner(role=role, name=name, network=network)) as place:
+            members[name] = _with_keys(members[name], place)
+            directories[name] = place
     complete = replace(blueprint, members=list(members.values()), key_directories=directories)
     check_blueprint(complete)
+    for first, second in combinations(complete.members, 2):
+        shares_encryption = first.encryption_key and first.encryption_key == second.encryption_key
+        if shares_encryption or key_fingerprint(first.certificate) == key_fingerprint(second.certificate):
+            kind = "encryption" if shares_encryption else "signing"
+            warn(f"Members {first.name} and {second.name} have the same {kind} key, so its holder counts twice.")
     return complete
 
 
@@ -50,12 +58,15 @@ def write_directory(blueprint: Blueprint, directory: Path) -> None:
 
 def _earlier_owner(target: Target, name: str, directory: Path) -> Owner | None:
     """Return the owner of the key that `directory` already names, so that you can repeat a command in a new cluster."""
-    file = f"{name}_cert.pem"
+    file = directory / "members" / f"{name}_cert.pem"
+    if not file.exists():
+        return None
     for keys, owner in key_owners.existing(target, name).items():
         with suppress(Failure):
-            if load_certificate(keys / file).pem == load_certificate(directory / "members" / file).pem:
+            if load_certificate(keys / file.name).pem == load_certificate(file).pem:
                 return owner
-    return None
+    why = f"{file} already exists, but its key is not in {key_directory(target.name)}."
+    raise Failure(Exit.USAGE, why, "Restore that member's files, or choose another directory with --directory.")
 
 
 def _with_keys(member: InitialMember, keys: Path) -> InitialMember:

@@ -8,7 +8,6 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import resources
-from itertools import combinations
 from pathlib import Path
 from typing import Annotated
 
@@ -28,7 +27,6 @@ from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, net
 from ccf_operator.constitution import engine
 from ccf_operator.domain.spec_references import resolve
 from ccf_operator.inputs import limits
-from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.plurals import counted
 
 _MEMBER_FORMS = "Use NAME to generate keys, or NAME=CERT_FILE,ENCRYPTION_PUBLIC_KEY_FILE for existing keys."
@@ -165,12 +163,6 @@ def check_blueprint(blueprint: Blueprint) -> None:
     spec = spec.model_copy(update={"members": [member for member in spec.members if member.name in complete]})
     if problems := resolve(spec, blueprint.config_maps).problems:
         raise Failure(Exit.USAGE, " ".join(problems), "Correct the files of --member and --constitution.")
-    for first, second in combinations((member for member in blueprint.members if member.certificate), 2):
-        shares_encryption = first.encryption_key and first.encryption_key == second.encryption_key
-        if shares_encryption or key_fingerprint(first.certificate) == key_fingerprint(second.certificate):
-            kind = "encryption" if shares_encryption else "signing"
-            why = f"Members {first.name} and {second.name} have the same {kind} key, so its holder would count twice."
-            raise Failure(Exit.USAGE, why, "Give each member its own keys.")
 
 
 def _read_member(text: str) -> InitialMember:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import shutil
@@ -11,6 +12,7 @@ import pytest
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.arguments.key_files import config_directory
+from ccf_operator.cli.commands import reopen
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import confirmation
 from ccf_operator.model.identity import key_fingerprint
@@ -18,6 +20,7 @@ from ccf_operator.model.txid import TxID
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox, until
 from contract.url_members import KNOWN, Members, save
+from members import generate_member
 
 REOPEN = f"reopen {KNOWN} --enc-key alice_enc.pem"
 RENEW = f"renew --days 90 {KNOWN}"
@@ -60,12 +63,12 @@ def witnessed():
     return json.loads(record().read_text())["witnessed"]
 
 
-async def recover(members, ledger=None):
+async def recover(members, ledger=None, name="r0"):
     """Recover the service at the same address."""
     lost = members.sandbox.nodes["n0"]
     await lost.node.stop()
     members.sandbox.new_host = lambda: lost.host
-    node = await members.sandbox.recover("r0", read("service_cert.pem"), ledger=ledger or lost.ledger)
+    node = await members.sandbox.recover(name, read("service_cert.pem"), ledger=ledger or lost.ledger)
     await members.sandbox.serving(node)
     return node
 
@@ -147,3 +150,52 @@ async def test_a_later_record_of_a_concurrent_command_is_kept(members, monkeypat
     monkeypatch.setattr(confirmation, "confirm", lambda *_, **__: record().write_text(later))
     assert await warnings(members, RENEW) == []
     assert record().read_text() == later
+
+
+@pytest.mark.parametrize("has_older_record", [False, True])
+async def test_the_latest_record_applies_on_every_route_to_the_service(members, tmp_path, has_older_record):
+    own = record()
+    older = own.read_text()
+    backup = shutil.copytree(members.sandbox.nodes["n0"].ledger, tmp_path / "backup")
+    await members.sign("alice", RENEW)
+    lost = witnessed()["txId"]
+    own.rename(own.with_name("cluster.json"))
+    own.with_name("damaged.json").touch()
+    if has_older_record:
+        own.write_text(older)
+    await recover(members, backup)
+    await warnings(members, REOPEN)
+    assert f"does not contain transaction {lost}" in " ".join(members.out.split())
+
+
+async def test_reopen_shows_all_checks_again_for_another_service(members, monkeypatch):
+    first = await recover(members)
+    loop = asyncio.get_running_loop()
+    sign_messages = reopen.sign_messages
+
+    async def replace_service():
+        await first.node.stop()
+        await recover(members, name="r1")
+
+    async def sign_then_replace(*arguments, **options):
+        result = await sign_messages(*arguments, **options)
+        await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(replace_service(), loop))
+        return result
+
+    monkeypatch.setattr(reopen, "sign_messages", sign_then_replace)
+    assert await members.attempt("alice", REOPEN) == Exit.NOT_NOW, members.err
+    assert members.out.count("OldServiceDown, OneSuccessor") == 2
+
+
+async def test_commands_without_a_key_warn_that_they_use_the_first_of_unrelated_certificates(members):
+    other = generate_member("other").certificate_pem
+    save("first.pem", read("alice_cert.pem") + other)
+    save("last.pem", other + read("alice_cert.pem"))
+    for command in (f"prepare {RENEW} --out renew", f"share {KNOWN} --out share"):
+        assert await members.run(f"{command} --cert last.pem") != Exit.DONE
+        assert "not a chain" in members.err
+        assert await members.run(f"{command} --cert first.pem") == Exit.DONE, members.err
+    assert await members.run("keys save --cert first.pem") == Exit.DONE
+    assert "not a chain" in members.err
+    assert await members.run("keys save --cert last.pem --key alice_key.pem") == Exit.DONE
+    assert members.err == ""

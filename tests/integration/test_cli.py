@@ -25,8 +25,14 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from ccf_operator.ccf.node_client import ask
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import config_directory
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.sessions.service_record import record_file
+from ccf_operator.member import agent_state
 from ccf_operator.member.findings import CheckName
+from ccf_operator.member.records import Identity, Witnessed
+from ccf_operator.model.identity import key_fingerprint
 from integration.control_plane import ControlPlane
 from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
@@ -278,15 +284,38 @@ async def test_members_open_a_new_network_and_reopen_it_after_a_quorum_loss(at: 
 @pytest.mark.extended
 async def test_reopen_checks_the_record_and_then_records_the_recovered_service(at: Workstation) -> None:
     await at.started_and_open("alice", nodes=1)
+    [record] = config_directory().glob("services/*")
+    before = record.read_text()
     await at.succeed("recovery", "start", "bank", "--yes")
     shown = await at.as_member("alice", "reopen", "--enc-key", at.file("alice_enc_privk.pem"))
     assert (shown.count("Safety checks"), shown.count("  ! ")) == (1, 2), shown
     await at.world.running(1)
-    [record] = config_directory().glob("services/*")
     assert at.world.watch.status["service"]["publicKey"] in record.read_text()
+
+    record.write_text(before)  # This is the record of a member who missed the recovery.
+    assert "has a new key" in await at.as_member("alice", "open")
+    assert "  ! " not in await at.as_member("alice", "open")
 
     wrong = await at.ccf("keys", "check", "bank", *at.keys("alice"), "--known-service", at.file("alice_cert.pem"))
     assert (wrong.code, "--node" in wrong.err) == (Exit.UNSAFE, False)
+
+
+@pytest.mark.extended
+async def test_create_replaces_the_record_of_an_earlier_network(at: Workstation) -> None:
+    pem = at.given["bob"].certificate_pem
+    earlier = agent_state.State(Witnessed(Identity(pem, key_fingerprint(pem))))
+    record = await record_file(Target(Kubectl(str(at.control_plane.kubeconfig), None, at.world.namespace), "bank"))
+    record.parent.mkdir(parents=True)
+    record.write_text(json.dumps(agent_state.to_file(agent_state.Stored(earlier, member=None))))
+    await at.world.operator()
+    options = ("--dev", "--no-operator-member", "--nodes=1", "--image=app:1")
+    await at.succeed("init", "bank", *options, "--context=other", "--directory", at.file("other"))
+
+    created = await at.succeed("create", "bank", *options, "--timeout=90", "--directory", at.file("bank"))
+
+    assert "keys/bank/member-" in created
+    assert at.world.watch.status["service"]["publicKey"] in record.read_text()
+    assert "  ! " not in await at.succeed("open", "bank", "--yes")
 
 
 @pytest.mark.extended

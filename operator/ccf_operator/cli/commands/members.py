@@ -12,7 +12,6 @@ import typer
 from rich.text import Text
 
 from ccf_operator.ccf.states import MemberStatus, VotingState
-from ccf_operator.cli.arguments.key_files import writing_to
 from ccf_operator.cli.arguments.options import (
     AttestationOptions,
     Certificate,
@@ -36,7 +35,7 @@ from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import write_new
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
-from ccf_operator.cli.sessions.service_record import record_file
+from ccf_operator.cli.sessions.service_record import forget_record
 from ccf_operator.cli.views import governance_view
 from ccf_operator.model.command_lines import shell_words
 
@@ -91,9 +90,7 @@ async def members(target: Target, service: ServiceOptions, output: Output = Form
 @on_service
 async def forget_service(target: Target) -> None:
     """Delete your record of a service."""
-    file = await record_file(target)
-    with writing_to(file.parent):
-        file.unlink(missing_ok=True)
+    await forget_record(target)
     console().print(f"You have no record of {target.label} now. Your next vote on the open service creates one.")
 
 

@@ -29,6 +29,7 @@ from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint
 from ccf_operator.cli.new_network.directory import with_generated_keys, write_directory
 from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
 from ccf_operator.cli.preflight.reads import current_namespace
+from ccf_operator.cli.sessions.service_record import forget_record, warning_if_not_recorded
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 NewName = Annotated[str, typer.Argument(metavar="NETWORK", help="Name of the new CCFNetwork.")]
@@ -104,6 +105,9 @@ async def create(
     await saved_keys.save_member(target, pairs[0].public, pairs[0].private, encryption.private)
     progress = Progress(kubectl, name, out, seconds)
     if (await progress.until("the nodes to start", has_started)).phase is Phase.AWAITING_OPEN:
+        with warning_if_not_recorded():
+            if await forget_record(target):
+                out.print(f"This service is new, so the plugin deleted your record of the earlier {name}.")
         await _open(target, pairs, ServiceOptions(connectivity=connectivity))
     status = await progress.until("the service to open", is_serving)
     out.print(Text.assemble(("✓ ", "good"), f"Network {name} is open with {status.ready_nodes} nodes ready."))

@@ -37,7 +37,6 @@ async def session_of(
     target: Target, options: ServiceOptions, *, signs: bool = False, policy: PolicyCheck = NO_POLICY
 ) -> AsyncIterator[Session]:
     """Open a session through the cluster or at the URL. Raises Failure if that fails or the options are invalid."""
-    SHOWN.set(SHOWN.get(set()))  # All sessions of one command share it.
     known = load_knowledge(options, has_url=target.url is not None)
     # A member accepts a failed check for one command, so suggested commands do not repeat that.
     repeated = RepeatedOptions(replace(options, accept_failed=None).flags, policy.options.flags)
@@ -57,6 +56,8 @@ async def session_of(
             raise unknown_service(target)
         opening = open_url_session(target, known, repeated)
     async with opening as session:
+        if session.expected.key not in SHOWN.get(set()):  # Only the sessions with one service share what was shown.
+            SHOWN.set({session.expected.key})
         if (unconfirmed := session.unconfirmed) is not None and not signs:
             warn(f"{unconfirmed.why} {unconfirmed.fix}")
         yield await with_record(target, session) if signs else session

@@ -11,7 +11,7 @@ from rich.text import Text
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
 from ccf_operator.cli.display.output import labelled_values, marked, print_sections, titled
-from ccf_operator.cli.display.terminal import not_yet_shown
+from ccf_operator.cli.display.terminal import SHOWN, not_yet_shown
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.signing import SigningRequest, SigningResult, follow_up, outcome
 from ccf_operator.cli.sessions.service import Check, ServiceFinding
@@ -92,6 +92,9 @@ async def deliver(out: Console, session: Session, member: str, request: Request,
 
 def show_checks(out: Console, checks: tuple[Check, ...]) -> None:
     """Show the failures, one warning for each cause, and one line for the rest. Later calls show only what changed."""
+    shown = SHOWN.get(set())
+    for outdated in [item for item in shown if isinstance(item, Check) and item not in checks]:
+        shown -= {outdated, outdated.what}
     new = not_yet_shown(checks)
     first_results = not_yet_shown(check.name for check in new)
     causes: dict[str, list[Check]] = {}
@@ -103,7 +106,8 @@ def show_checks(out: Console, checks: tuple[Check, ...]) -> None:
     for cause in not_yet_shown(causes):
         names = ", ".join(check.name for check in causes[cause] if check.name and check.summary == cause)
         lines.append(marked("!", Text(f"{names}: {cause}" if names else cause, "warn"), "warn"))
-    passed = [check for check in new if check.finding is ServiceFinding.GOOD]
+    failed = {check.name for check in checks if check.finding is ServiceFinding.BAD}
+    passed = [check for check in new if check.finding is ServiceFinding.GOOD and check.name not in failed]
     labels = [f"{check.name or 'identity'} {check.summary}".strip() for check in passed if check.name in first_results]
     if labels:
         lines.append(marked("✓", f"Passed: {', '.join(dict.fromkeys(labels))}", "good"))

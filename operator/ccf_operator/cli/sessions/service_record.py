@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -28,7 +28,7 @@ from ccf_operator.member.findings import Result
 from ccf_operator.member.ledger_checks import why_not_continued
 from ccf_operator.member.records import Witnessed
 
-_ERRORS = (Failure, KubectlFailed, AccessError, RuntimeError)  # RuntimeError: the user has no home directory
+_ERRORS = (Failure, KubectlFailed, AccessError, OSError, ValueError, RuntimeError)  # RuntimeError: no home directory
 
 
 async def record_file(target: Target) -> Path:
@@ -36,12 +36,21 @@ async def record_file(target: Target) -> Path:
     return config_directory() / "services" / f"{digest(await target.identify())}.json"
 
 
+async def forget_record(target: Target) -> bool:
+    """Delete a network's record, and return whether there was one. Raises Failure."""
+    file = await record_file(target)
+    with writing_to(file.parent), suppress(FileNotFoundError):
+        file.unlink()
+        return True
+    return False
+
+
 async def with_record(target: Target, session: Session) -> Session:
     """Add the record to the member's knowledge if the service continues it, and warn about any difference."""
     known = session.known
     forget = f"To delete the record, run: {target.command('forget-service')}"
     try:
-        record = _read(await record_file(target))
+        record = _latest(await record_file(target), session.expected.recovered_from or session.expected.key)
     except _ERRORS:
         return _with_problem(session, f"Your record of this service is unreadable, or from a newer plugin. {forget}")
     if record is None:
@@ -56,6 +65,10 @@ async def with_record(target: Target, session: Session) -> Session:
         if known.witnessed is not None and known.witnessed.identity.key == session.expected.key != record.identity.key:
             return _with_warning(session, f"{problem} Your --known-service or --witness file replaces that record.")
         return _with_problem(session, f"{problem} Ask the other members why. {forget}")
+    if known.witnessed is None and record.identity.key not in (session.expected.key, session.expected.recovered_from):
+        # A fork can also name the recorded service as its predecessor.
+        change = f"The service was recovered and has a new key ({session.expected.key[:8]}…)."
+        session = _with_warning(session, f"{change} Unless you voted for that key, compare it with the other members.")
     rules = checks.check_governance(view.governance, record.governance)
     if rules.result is Result.FAILED and known.agent is None and session.expected.recovered_from is None:
         session = _with_warning(session, f"Governance has changed since your last command. {rules.message}")
@@ -94,7 +107,22 @@ def _may_replace(stored: Witnessed | None, seen: Witnessed, session: Session) ->
         return True
     if stored.identity.key == seen.identity.key:
         return stored.tx_id.seqno < seen.tx_id.seqno
-    return stored == session.known.record or session.known.witnessed is not None
+    checked = session.known.record
+    if checked is not None and checked.tx_id is not None and checked.identity.key == stored.identity.key:
+        return stored.tx_id.seqno <= checked.tx_id.seqno
+    return session.known.witnessed is not None
+
+
+def _latest(file: Path, default_key: str) -> Witnessed | None:
+    """Return the latest record of the service in `file`. Each cluster and URL that leads to it has its own file."""
+    own = _read(file)
+    key = own.identity.key if own is not None else default_key
+    records = []
+    for other in file.parent.glob("*.json"):
+        with suppress(Failure):
+            if (record := _read(other)) is not None and record.identity.key == key:
+                records.append(record)
+    return max(records, key=lambda record: record.tx_id.seqno if record.tx_id else 0, default=own)
 
 
 def _read(file: Path) -> Witnessed | None:

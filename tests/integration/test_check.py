@@ -112,7 +112,7 @@ def test_check_reports_policy_and_quota_failures_without_changing_the_cluster(
     assert {found[check] for check in ("pod.candidate", "pod.joiner", "members.files")} == {"failure"}
     assert {found[check] for check in ("manifest.network", "manifest.config-map", "pod.copier")} == {"pass"}
     assert (found["manifest.archive"], found["pod.archive"], found["archive.ready"]) == ("pass", "pass", "skipped")
-    assert found["manifest.references"] == "failure"  # The Secret does not exist.
+    assert found["manifest.references"] == "warning"  # The Secret does not exist.
 
     archive["spec"]["network"] = "bnak"
     manifest.write_text(yaml.safe_dump({"apiVersion": labels.API_VERSION, **archive}))

@@ -34,8 +34,13 @@ _CCF_OBJECT = (files("ccf_operator.constitution") / "ccf_object.js").read_text(e
 _UNTRIED = "untried: "
 _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure = String(error); })"
 """Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""
-_EXPORTS = """var $state$ = {}; () => JSON.stringify(Object.getOwnPropertyNames($state$.own).map((name) =>
-  [name, !$state$.done || $state$.own[name] == null || typeof $state$.own[name] === "function"]))"""
+_EXPORTS = """var $state$ = {};
+for (const [name, value] of [["ccf", ccf], ["snp_attestation", {}]])
+  Object.defineProperty(globalThis, name, { get() { $state$.usedService = true; return value; }, set() {} });
+() => JSON.stringify([Object.getOwnPropertyNames($state$.own).map((name) => {
+  try { return [name, $state$.own[name] == null || typeof $state$.own[name] === "function" || !$state$.done]; }
+  catch { return [name, null]; }
+}), $state$.usedService && !/is not defined/.test(globalThis.failure) ? null : globalThis.failure])"""
 
 Tables = Mapping[str, Mapping[str, bytes]]
 SINGLE_KEY = "\0" * 8
@@ -108,17 +113,20 @@ def exported_functions(source: str) -> list[str]:
         raise _thrown(str(error)) from None
 
 
-def module_exports(source: str) -> dict[str, bool]:
-    """Return whether each export of an application's module can be a function. Raises Thrown if it does not compile.
+def module_exports(source: str) -> tuple[dict[str, bool | None], str | None]:
+    """Return whether each export of an application's module can be a function, and the error that stopped its loading.
 
-    The module may throw while it loads, because it can need the service. Any export can then be a function.
+    An unset export is None. An error that the absent service may cause is omitted. Raises Thrown for a compile error.
     """
     context = _context("", False, Environment({}, {}, {}, checks_constitutions=False, recovering=False))
     body = "//" + source if source.startswith("#!") else source
     try:
         report = context.eval(_EXPORTS)
-        context.module(f"import * as $exports$ from '<input>'; $state$.own = $exports$; {body}\n;$state$.done = true")
-        return dict(json.loads(report()))
+        body = f"import * as $exports$ from '<input>'; $state$.own = $exports$; {body}\n;$state$.done = true"
+        context.eval(_WATCH)(context.module(body))
+        context.execute_pending_job()
+        exports, failure = json.loads(report())
+        return dict(exports), failure
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None
 

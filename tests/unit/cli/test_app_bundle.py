@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.app import run
+from ccf_operator.cli.commands.changes import DeployApp
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal
 from ccf_operator.constitution import engine
 from members import generate_member
@@ -121,7 +124,8 @@ def bundle_with(source, **fields):
         "// import {gone} from './b.js'\n// we import\nimport {get} from './b.js'; export {get}",
         "const a = `\nimport x from 'gone'`, b = /'/, c = \"import 'gone'\"; export async function get() {}",
         "ccf.enableUntrustedDateTime(true); const rows = ccf.kv.rows; export const {get} = {get() {}}",
-        "export let get = {}; get = extension.handler()",
+        "export let get = {}; get = ccf.extension.handler()",
+        "const verify = snp_attestation.verifySnpAttestation; export const get = () => verify()",
         "#!/usr/bin/env node\nexport const get = await (() => {})",
         "export {default as wrap} from './b.js'; export * as b from './b.js'; export function get() {}",
     ],
@@ -138,6 +142,8 @@ def test_working_bundle_is_proposed_unchanged_without_a_warning(deploy, source):
     [
         (bundle_with("function get() {} // export function get() {}"), "GET / uses get"),
         (bundle_with("import w from './b.js'; ccf.gone(); export const put = w()"), "exports no function"),
+        (bundle_with("const a = require('a'); export const get = () => a"), "require is not defined"),
+        (bundle_with("throw new Error('unset'); export const get = () => ccf.kv"), "Error: unset"),
         (bundle_with("export const get = 1"), "exports no function"),
         (bundle_with("export * from './lib/all.js'", js_function="put"), "exports no function"),
         (bundle_with("import './b.js'; export function get( {}"), "not valid JavaScript"),
@@ -161,6 +167,10 @@ def test_broken_endpoint_is_refused_however_it_is_proposed(deploy, bundle, messa
 @pytest.mark.parametrize(
     ("source", "warning"),
     [
+        ("throw new Error('unset'); export function get() {}", "Error: unset"),
+        ("export const get = extension.handler()", "extension is not defined"),
+        ("export const get = globalThis.extension.handler()", "TypeError"),
+        ("import './b.js'; export const get = require('a')", "require is not defined"),
         ("export {get} from './b.js'", "re-exports"),
         ("export * from './lib/all.js'", "re-exports"),
         ("import /* unusual */ {get} from './b.js'; export {get}", "cannot analyze"),
@@ -199,3 +209,12 @@ def test_total_size_is_refused_before_a_file_is_read(deploy, capsys):
     assert "total size" in deploy({}, code=Exit.USAGE).err
     assert run(["constitution", "check", "src"]) == Exit.USAGE
     assert "total size" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("state", ["Open", "Withdrawn"])
+async def test_deploy_joins_an_older_plugins_open_proposal_without_forwarding(tmp_path, monkeypatch, state):
+    older = {"name": "set_js_app", "args": {"bundle": bundle_with(SOURCE)}}
+    (tmp_path / "p.json").write_text(json.dumps({"actions": [older]}))
+    monkeypatch.setattr(proposal_messages, "proposals", AsyncMock(return_value=[Mock(state=state, actions=[older])]))
+    change = await DeployApp(tmp_path / "p.json").change(Mock(), dry_run=False)
+    assert (await change.resolve(Mock()) == older) == (state == "Open")

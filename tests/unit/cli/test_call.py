@@ -15,7 +15,7 @@ from unittest.mock import AsyncMock
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from ccf_operator.cli.app import run
@@ -32,6 +32,7 @@ from simulator.tls import server_context
 pytestmark = pytest.mark.component
 
 WRITTEN = Response(200, b"\xff\x00", {"x-ms-ccf-transaction-id": "2.7"})
+PENDING = Response(202, b"later", {"retry-after": "3"})
 
 
 @pytest.fixture
@@ -137,12 +138,13 @@ async def test_invalid_request_is_not_sent(server, options, capsys):
     assert "secret" not in capsys.readouterr().err
 
 
-def write_user(first_day=-1, last_day=365, encoding=Encoding.PEM):
+def write_user(first_day=-1, last_day=365, encoding=Encoding.PEM, key=None):
     """Write a user's files, and return the options that name them. The days count from today."""
-    key = ec.generate_private_key(ec.SECP256R1())
+    issuer = ec.generate_private_key(ec.SECP256R1())
+    key = key or issuer
     name = x509.Name.from_rfc4514_string("CN=dave")
     dates = (datetime.now(UTC) + timedelta(days=days) for days in (first_day, last_day))
-    certificate = x509.CertificateBuilder(name, name, key.public_key(), 1, *dates).sign(key, hashes.SHA256())
+    certificate = x509.CertificateBuilder(name, name, key.public_key(), 1, *dates).sign(issuer, hashes.SHA256())
     Path("cert").write_bytes(certificate.public_bytes(encoding))
     Path("key").write_bytes(key.private_bytes(encoding, PrivateFormat.PKCS8, NoEncryption()))
     return "--user-cert cert --user-key key"
@@ -177,9 +179,7 @@ async def test_der_user_leaves_no_file_on_a_system_without_memory_files(server, 
 async def test_commands_name_the_dates_of_a_users_certificate(server, tmp_path, capsys, days, words, added):
     node = await server(Response(401))
     assert await call(node, f"/a {write_user(*days)}") == Exit.REFUSED
-    warning, _, error = capsys.readouterr().err.partition("responded with 401")
-    assert words in warning
-    assert words in " ".join(error.split())
+    assert words in capsys.readouterr().err
     options = ["cert", "--dry-run", "--url", f"https://{node.address}"]
     assert await asyncio.to_thread(run, ["user", "add", "dave", "--user-cert", *options]) == added
     assert words in capsys.readouterr().err
@@ -190,18 +190,40 @@ async def test_commands_name_the_dates_of_a_users_certificate(server, tmp_path, 
 
 
 async def test_wait_repeats_a_get_until_it_is_answered(server, capsys):
-    node = await server(Response(202, b"later"), Response(200, b"receipt"))
+    node = await server(PENDING, Response(200, b"receipt"))
     assert await call(node, "/a -X get --wait") == Exit.DONE
     assert capsys.readouterr().out == "receipt"
 
 
 async def test_wait_fails_if_a_get_is_never_answered(server, capsys):
-    assert await call(await server(Response(202, b"later")), "/a --wait --timeout 1") == Exit.NOT_NOW
+    assert await call(await server(PENDING), "/a --wait --timeout 1") == Exit.NOT_NOW
     assert not capsys.readouterr().out
 
 
 @pytest.mark.parametrize("options", ["/a", "/a -d 1 --wait", "/a -X DELETE --wait"])
 async def test_other_accepted_requests_are_not_repeated(server, options):
-    node = await server(Response(202, b"", WRITTEN.headers), Response.json({"status": "Committed"}))
+    node = await server(
+        Response(202, b"", {**WRITTEN.headers, **PENDING.headers}), Response.json({"status": "Committed"})
+    )
     assert await call(node, options) == Exit.DONE
     assert [request.target for request in node.requests].count("/a") == 1
+
+
+async def test_final_202_of_an_application_is_the_result(server, capsys):
+    node = await server(Response(202, b"queued", WRITTEN.headers), Response.json({"status": "Committed"}))
+    assert await call(node, "/a --wait") == Exit.DONE
+    assert capsys.readouterr() == ("queued", "Transaction 2.7 is committed.\n")
+
+
+@pytest.mark.parametrize(
+    ("generate", "code"),
+    [
+        (lambda: ec.generate_private_key(ec.SECP256K1()), Exit.USAGE),
+        (ed25519.Ed25519PrivateKey.generate, Exit.USAGE),
+        (lambda: rsa.generate_private_key(65537, 2048), Exit.DONE),
+    ],
+)
+async def test_user_needs_a_key_that_ccf_can_authenticate(server, generate, code):
+    write_user(key=generate())
+    line = f"user add dave --user-cert cert --dry-run --url https://{(await server()).address}"
+    assert await asyncio.to_thread(run, line.split()) == code

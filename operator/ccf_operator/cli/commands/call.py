@@ -28,7 +28,6 @@ from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.connections.user_requests import (
     CHECK_FIRST,
     UserRequest,
-    present_user,
     send_to_network,
     send_to_url,
     tls_context,
@@ -55,7 +54,7 @@ Headers = Annotated[
     typer.Option("--header", "-H", metavar="HEADER", help="'Name: value' or @FILE. You can repeat this option."),
 ]
 Anonymous = Annotated[bool, typer.Option("--anonymous", help="Do not present the saved user's certificate.")]
-Wait = Annotated[bool, typer.Option("--wait", help="Wait for the commit, and repeat a GET while its status is 202.")]
+Wait = Annotated[bool, typer.Option("--wait", help="Wait for the commit, and repeat a GET until its result is ready.")]
 Timeout = Annotated[
     int, typer.Option(metavar="SECONDS", min=1, max=86400, help="Limit for each wait: opening, response and commit.")
 ]
@@ -89,9 +88,7 @@ async def call(
     if anonymous and identity != UserOptions():
         raise Failure(Exit.USAGE, "You cannot specify both --anonymous and a user.", "Omit one of them.")
     request, user = _request(method, path, headers or [], data, timeout), await identity.files(target)
-    user = None if anonymous else user or (await saved_keys.load(target)).user
-    context = tls_context(None)
-    validity = present_user(context, user) if user is not None else None
+    context = tls_context(None if anonymous else user or (await saved_keys.load(target)).user)
     is_read = request.method.upper() in ("GET", "HEAD")
     service = load_service_certificate(known_service) if known_service is not None else None
     async with routes(target.kubectl, connectivity) as open_routes:
@@ -108,9 +105,7 @@ async def call(
         context.load_verify_locations(cadata=service)
         url, response, body = await _send_until_answered(send, time.monotonic() + timeout, polls=wait and is_read)
         _print_body(body)
-        _require_success(response, validity)
-        if is_read and response.status_code == httpx.codes.ACCEPTED:
-            warn("The result is not ready yet (202 Accepted). To wait for it, add --wait.")
+        _require_success(response)
         if wait and (_TX_ID in response.headers or not is_read):
             await _wait_for_commit(url, context, response.headers.get(_TX_ID), timeout)
 
@@ -153,7 +148,7 @@ async def _send_until_answered(
 ) -> tuple[str, httpx.Response, bytes]:
     """Send until the application is open. After the last recovery share, CCF first reads the private ledger.
 
-    With `polls`, also repeat the request while CCF fetches a receipt or historical state.
+    With `polls`, also repeat the request while CCF fetches a receipt or historical state, which Retry-After shows.
     """
     while True:
         url, response = await send()
@@ -162,7 +157,10 @@ async def _send_until_answered(
             if time.monotonic() >= deadline:
                 raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
             error_console().print("The service is not open yet and did not run the request. Retrying.")
-        elif not polls or response.status_code != httpx.codes.ACCEPTED:
+        elif response.status_code != httpx.codes.ACCEPTED or "retry-after" not in response.headers:
+            return url, response, body
+        elif not polls:
+            warn("The result is not ready yet (202 Accepted). With --wait, the plugin repeats a GET until it is.")
             return url, response, body
         elif time.monotonic() >= deadline:
             raise Failure(Exit.NOT_NOW, "The result is still not ready (202 Accepted).", "Retry, or raise --timeout.")
@@ -177,13 +175,12 @@ def _print_body(body: bytes) -> None:
     sys.stdout.flush()
 
 
-def _require_success(response: httpx.Response, validity: str | None) -> None:
+def _require_success(response: httpx.Response) -> None:
     if response.is_success:
         return
     fix = CHECK_FIRST if response.is_server_error else "Check the request and the body of the response."
     if response.status_code == httpx.codes.UNAUTHORIZED:
-        fix = "Specify a user that the members have added, with --user or with --user-cert and --user-key."
-        fix = f"{validity} CCF accepts it only while it is valid. {fix}" if validity else fix
+        fix = "Specify a valid user that the members have added, with --user or with --user-cert and --user-key."
     raise Failure(Exit.REFUSED, f"The service responded with {response.status_code} {response.reason_phrase}.", fix)
 
 

@@ -10,6 +10,7 @@ import json
 import os
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import dataclass
 from functools import partial, update_wrapper
 from pathlib import Path
@@ -19,9 +20,10 @@ import typer
 
 from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.ccf.governance import actions, messages
+from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_service_info
-from ccf_operator.ccf.states import MemberStatus
+from ccf_operator.ccf.states import MemberStatus, VotingState
 from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.options import AttestationOptions, ServiceOptions, SigningOptions, on_service
 from ccf_operator.cli.arguments.target import Target
@@ -36,7 +38,7 @@ from ccf_operator.cli.governance.identity import load_encryption_public_key
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
-from ccf_operator.cli.governance.user_validity import refuse_expired
+from ccf_operator.cli.governance.user_validity import refuse_unusable
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.member.durable_files import replace_file
@@ -99,7 +101,8 @@ class DeployApp:
     async def change(self, target: Target, *, dry_run: bool) -> Change:
         if (path := app_bundle.locate_app(self.path)) != self.path:
             _note(f"Using the build in {path}.")
-        [action] = checked_actions([app_bundle.read_app(path)], name_of(path))
+        original = app_bundle.read_app(path)
+        [action] = checked_actions([deepcopy(original)], name_of(path))
         size = len(messages.proposal([action], 0).payload)
         limits.PROPOSAL.check(size, name_of(path))
         if size > _DEFAULT_PAYLOAD_LIMIT:
@@ -109,6 +112,10 @@ class DeployApp:
             )
 
         async def resolve(session: Session) -> Action:
+            # An older plugin proposes the bundle without adding `forwarding_required`.
+            for proposal in await proposal_messages.proposals(session) if action != original else ():
+                if proposal.state == VotingState.OPEN and are_equivalent(proposal.actions, [original]):
+                    return original
             return action
 
         return Change(action, resolve, is_checked=True)
@@ -135,7 +142,7 @@ class AddUser:
         given = participants.read_certificate(self.user_cert) if self.user_cert else _local_certificate(files)
         if given and self.user_cert is None:
             key_owners.report_reuse(files.public.parent, self.user)
-        if given and dry_run and (warning := refuse_expired(given)):  # Otherwise, the review shows the warning.
+        if given and dry_run and (warning := refuse_unusable(given)):  # Otherwise, the review shows the warning.
             warn(warning)
 
         async def resolve(session: Session) -> Action | str:
@@ -158,7 +165,7 @@ class AddUser:
                 pem = participants.read_certificate(files.public)
                 _note(f"The key of user {self.user} (ID {member_id(pem)}) is in {files.private}.")
             current = users.get(member_id(pem))
-            validity = refuse_expired(pem) if current is None or data is None else None
+            validity = refuse_unusable(pem) if current is None or data is None else None
             if current is not None and (data is None or _same({"user_data": data}, current.details)):
                 return f"{self.user} is already a user. {validity or ''}".strip()
             return actions.set_user(pem, data)

@@ -63,13 +63,8 @@ def tls_context(user: UserFiles | None) -> ssl.SSLContext:
     # from a recovery can be newer than this computer's clock.
     context.check_hostname = False
     context.verify_flags |= _NO_CHECK_TIME
-    if user is not None:
-        present_user(context, user)
-    return context
-
-
-def present_user(context: ssl.SSLContext, user: UserFiles) -> str | None:
-    """Load a user's files into a context. Print and return any warning about the dates. Raises Failure."""
+    if user is None:
+        return context
     public = read_bytes(user.cert, "the user's certificate")
     private = public if user.key == user.cert else read_bytes(user.key, "the user's key")  # a pipe is read once
     with refusing_bad_input():
@@ -90,7 +85,7 @@ def present_user(context: ssl.SSLContext, user: UserFiles) -> str | None:
         raise Failure(Exit.USAGE, problem, "Use an ECDSA key, or an RSA key of 2048 bits or more.") from error
     if warning := validity_warning(user_keys.certificate_pem(certificate), datetime.now(UTC)):
         warn(f"{warning} To replace it, see docs/operate/manage-users.md.")
-    return warning
+    return context
 
 
 async def send_to_network(

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Iterator
 from typing import Any
 
 from ccf_operator.cli.display.terminal import warn
@@ -13,6 +14,8 @@ from ccf_operator.inputs.user_text import BadInput
 _POLICIES = ("user_cert", "member_cert", "any_cert", "jwt", "user_cose_sign1", "no_auth")
 _FORWARDING = {"none": "sometimes", "to_backup": "never"}
 """By redirection strategy. Other endpoints are always forwarded. The default constitution has the same rule."""
+_UNCERTAIN = re.compile(r"InternalError|ReferenceError: (?!(require|module|exports|process|Buffer|window) )")
+"""A node can have higher limits and more globals than the plugin, but not the globals of Node.js or a browser."""
 _REBUILD = "Correct the name, or rebuild the bundle"
 
 
@@ -49,7 +52,7 @@ def check_and_complete(bundle: dict[str, Any], name: str) -> None:
                 strategy = fields.get("redirectionStrategy") or fields.get("redirection_strategy")
                 fields["forwarding_required"] = _FORWARDING.get(str(strategy), "always")
     if engine.IS_INSTALLED:
-        _check_links(handlers, _load((module for module, _ in handlers.values()), sources))
+        _check_links(handlers, _load(set(handlers.values()), sources))
     else:
         warn(f"{name}: skipped the check of its functions and imports. {engine.MISSING} {engine.INSTALL}")
 
@@ -64,10 +67,10 @@ def _check_policies(policies: object, route: str) -> None:
             raise BadInput(f"{route} uses the unknown authentication policy {policies}", fix)
 
 
-def _load(entries: Iterable[str], sources: dict[str, str]) -> dict[str, Module]:
-    """Analyze these modules and everything that they import."""
+def _load(handlers: set[tuple[str, str]], sources: dict[str, str]) -> dict[str, Module]:
+    """Analyze the handlers' modules and everything that they import."""
     modules: dict[str, Module] = {}
-    pending = set(entries)
+    pending = {name for name, _ in handlers}
     while pending:
         name = min(pending)
         try:
@@ -76,8 +79,14 @@ def _load(entries: Iterable[str], sources: dict[str, str]) -> dict[str, Module]:
             raise BadInput(f"Module {name} is not valid JavaScript: {error}", "Correct the module") from None
         if missing := modules[name].imports.keys() - sources.keys():
             raise BadInput(f"Module {name} imports {min(missing)}, which is not in the bundle", _REBUILD)
-        if modules[name].exports is None:
+        if (exports := modules[name].exports) is None:
             warn(f"The plugin cannot analyze module {name}, and skipped the check of its exports.")
+        elif (failure := modules[name].failure) and "is not initialized" not in failure:  # `analyze` unsets imports.
+            may_load = modules[name].imports or re.search("globalThis|typeof", sources[name])
+            is_needed = any((name, export) in handlers for export in exports if exports[export] is None)
+            if is_needed and not may_load and not _UNCERTAIN.match(failure):
+                raise BadInput(f"Module {name} cannot load: {failure}", "Correct the module")
+            warn(f"Module {name} threw '{failure}' while the plugin loaded it. Its endpoints may fail in CCF.")
         pending = (pending | modules[name].imports.keys()) - modules.keys()
     return modules
 
@@ -96,7 +105,7 @@ def _check_links(handlers: dict[str, tuple[str, str]], modules: dict[str, Module
             if missing := [export for export in needed if not may_export(origin, export, set())]:
                 raise BadInput(f"Module {name} imports {min(missing)}, which {origin} does not export", _REBUILD)
     for route, (name, function) in handlers.items():
-        if (own := modules[name].exports) is None or own.get(function):
+        if (own := modules[name].exports) is None or own.get(function, False) is not False:
             continue
         if function in own or not may_export(name, function, set()):
             raise BadInput(f"{route} uses {function}, but {name} exports no function with that name", _REBUILD)

@@ -29,8 +29,9 @@ class Module:
 
     imports: dict[str, set[str]] = field(default_factory=dict)
     """The names that it needs, by module."""
-    exports: dict[str, bool] | None = None
+    exports: dict[str, bool | None] | None = None
     """Whether each of its own exports can be a function. None if the module could not be analyzed."""
+    failure: str | None = None
     reexports: set[str] = field(default_factory=set)
     star_sources: list[str] = field(default_factory=list)
 
@@ -48,7 +49,7 @@ def analyze(name: str, source: str) -> Module:
     marked = source
     while True:
         try:
-            module.exports = engine.module_exports(marked)
+            module.exports, module.failure = engine.module_exports(marked)
             return module
         except (engine.Thrown, ValueError, TypeError) as error:
             if marked is source and str(error).startswith("SyntaxError"):

@@ -1,11 +1,16 @@
-"""Judges the dates of a user's certificate. CCF checks them at each request, but not when members add the user."""
+"""Judges a user's certificate. CCF checks it at each request, but not when members add the user."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from ccf_operator.cli.display.formatting import clock
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.inputs.user_keys import MEMBER_CURVES
 from ccf_operator.model.identity import load_certificate
 
 _NOTICE = timedelta(days=30)
@@ -22,10 +27,15 @@ def validity_warning(pem: str, now: datetime) -> str | None:
     return f"The user's certificate {'expired' if end < now else 'expires'} on {clock(end)} UTC."
 
 
-def refuse_expired(pem: str) -> str | None:
-    """Raise Failure if the certificate has expired. Otherwise, return its `validity_warning`."""
+def refuse_unusable(pem: str) -> str | None:
+    """Return the `validity_warning`. Raises Failure if the certificate has expired or has an unusable key."""
     now = datetime.now(UTC)
     warning = validity_warning(pem, now)
     if warning and load_certificate(pem).not_valid_after_utc < now:
         raise Failure(Exit.USAGE, warning, "Specify a new certificate with --user-cert, or a new name for a new key.")
-    return warning
+    with suppress(UnsupportedAlgorithm, ValueError):
+        key = load_certificate(pem).public_key()
+        curve = key.curve.name if isinstance(key, ec.EllipticCurvePublicKey) else None
+        if curve in MEMBER_CURVES or isinstance(key, rsa.RSAPublicKey):
+            return warning
+    raise Failure(Exit.USAGE, "CCF does not support this type of user key.", "Use P-256, P-384, P-521 or RSA.")

@@ -84,6 +84,13 @@ class Cluster:
         """Return an object, or None if it does not exist."""
         return await self._json(namespace, "get", f"{kind}/{name}", "--ignore-not-found", "--output", "json") or None
 
+    async def exists(self, kind: str, namespace: str, name: str) -> bool | Refused:
+        """Return whether an object exists. kubectl requests a table row, which omits the `data` of a Secret."""
+        try:
+            return bool(await self.kubectl.within(namespace).run("get", f"{kind}/{name}", "--ignore-not-found"))
+        except KubectlFailed as error:
+            return Refused(str(error))
+
     async def try_create(self, manifest: Object, user: str | None) -> Object | Refused:
         """Return the object as the API server would store it. The request impersonates `user` if that is set."""
         flags = ["--validate=false", *([f"--as={user}"] if user is not None else [])]

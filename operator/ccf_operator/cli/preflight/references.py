@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
+from dataclasses import replace
 from typing import Any
 
 from ccf_operator.cli.cluster.kubectl import Object
@@ -33,13 +34,15 @@ async def check_references(cluster: Cluster, manifest: Manifest, raw: Object) ->
     namespace = raw["metadata"]["namespace"]
     for path, resource, name, key in _references("spec", raw.get("spec")):
         kind = resource.partition(".")[0]
-        found = manifest.of_kind(kind, namespace).get(name) or await cluster.get(resource.lower(), namespace, name)
+        read = cluster.exists if key is None else cluster.get
+        found = manifest.of_kind(kind, namespace).get(name) or await read(resource.lower(), namespace, name)
         if isinstance(found, Refused):
-            yield found.finding(REFERENCES)
-        elif found is None or (key is not None and not _has_key(found, key)):
-            cause = "is neither in the manifest nor in the cluster" if found is None else f"has no key {key}"
+            yield replace(found.finding(REFERENCES), result=Result.SKIPPED)
+        elif not found or (key is not None and isinstance(found, dict) and not _has_key(found, key)):
+            cause = f"has no key {key}" if found else "is neither in the manifest nor in the cluster"
             message = f"{path} of {raw['kind']} {raw['metadata']['name']} refers to {kind} {name}, which {cause}."
-            result = Result.FAILURE if await _is_required(cluster, raw, path) else Result.WARNING
+            # A controller may create the other kinds later, for example from a SealedSecret.
+            result = Result.FAILURE if kind == labels.KIND else Result.WARNING
             yield Finding(REFERENCES, result, message, "Correct the reference, or create what it names.")
 
 
@@ -59,11 +62,3 @@ def _references(path: str, value: Any) -> Iterator[tuple[str, str, str, object]]
 def _has_key(raw: Object, key: object) -> bool:
     parts = (raw.get(field) for field in ("data", "stringData", "binaryData"))
     return any(str(key) in part for part in parts if isinstance(part, dict))
-
-
-async def _is_required(cluster: Cluster, raw: Object, path: str) -> bool:
-    """A pod can start without its pull Secret, and an existing network may have finished its restore."""
-    if path.startswith("spec.restore."):
-        metadata = raw["metadata"]
-        return await cluster.get(_TARGETS["network"].lower(), metadata["namespace"], metadata["name"]) is None
-    return path != "spec.imagePullSecrets"

@@ -38,7 +38,8 @@ _EXPORTS = """var $state$ = {};
 for (const [name, value] of [["ccf", ccf], ["snp_attestation", {}]])
   Object.defineProperty(globalThis, name, { get() { $state$.usedService = true; return value; }, set() {} });
 () => JSON.stringify([Object.getOwnPropertyNames($state$.own).map((name) => {
-  try { return [name, $state$.own[name] == null || typeof $state$.own[name] === "function" || !$state$.done]; }
+  const isCallable = (value) => typeof value === "function" && !/^class[ {]/.test(value);
+  try { return [name, $state$.own[name] == null || isCallable($state$.own[name]) || !$state$.done]; }
   catch { return [name, null]; }
 }), $state$.usedService && !/is not defined/.test(globalThis.failure) ? null : globalThis.failure])"""
 

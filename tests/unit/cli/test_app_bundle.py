@@ -144,6 +144,7 @@ def test_working_bundle_is_proposed_unchanged_without_a_warning(deploy, source):
         (bundle_with("import w from './b.js'; ccf.gone(); export const put = w()"), "exports no function"),
         (bundle_with("const a = require('a'); export const get = () => a"), "require is not defined"),
         (bundle_with("throw new Error('unset'); export const get = () => ccf.kv"), "Error: unset"),
+        (bundle_with("export class get {}"), "exports no function"),
         (bundle_with("export const get = 1"), "exports no function"),
         (bundle_with("export * from './lib/all.js'", js_function="put"), "exports no function"),
         (bundle_with("import './b.js'; export function get( {}"), "not valid JavaScript"),

@@ -190,7 +190,7 @@ async def test_commands_name_the_dates_of_a_users_certificate(server, tmp_path, 
 
 
 async def test_wait_repeats_a_get_until_it_is_answered(server, capsys):
-    node = await server(PENDING, Response(200, b"receipt"))
+    node = await server(PENDING, Response(202, b"queued", WRITTEN.headers), Response(200, b"receipt"))
     assert await call(node, "/a -X get --wait") == Exit.DONE
     assert capsys.readouterr().out == "receipt"
 
@@ -207,12 +207,6 @@ async def test_other_accepted_requests_are_not_repeated(server, options):
     )
     assert await call(node, options) == Exit.DONE
     assert [request.target for request in node.requests].count("/a") == 1
-
-
-async def test_final_202_of_an_application_is_the_result(server, capsys):
-    node = await server(Response(202, b"queued", WRITTEN.headers), Response.json({"status": "Committed"}))
-    assert await call(node, "/a --wait") == Exit.DONE
-    assert capsys.readouterr() == ("queued", "Transaction 2.7 is committed.\n")
 
 
 @pytest.mark.parametrize(

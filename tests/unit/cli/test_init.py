@@ -15,6 +15,7 @@ from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_s
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance.proposal_file import read_proposal
 from ccf_operator.domain.spec_references import resolve
+from released_checkouts import unpack
 from unit.cli.kubectl_stub import stub
 
 INIT = ["init", "bank", "--image", "registry.example/app:1"]
@@ -213,3 +214,15 @@ def test_create_does_not_change_the_objects_of_another_network(kubectl, kind, na
     assert run([*CREATE, "--dev"]) == Exit.REFUSED
     assert all("get" in call or "view" in call for call in kubectl.calls())
     assert not Path("bank").exists()
+
+
+@pytest.mark.parametrize("edit", ["", "// changed"])
+def test_create_keeps_only_the_unchanged_constitution_of_an_earlier_release(kubectl, tmp_path, edit):
+    source = "operator/ccf_operator/constitution/default"
+    released = {
+        file.name: file.read_text() + edit for file in (unpack("d4580347", tmp_path, source) / source).iterdir()
+    }
+    kubectl.put("configmap", {"metadata": {"name": "bank-constitution"}, "data": released})
+    code = run([*CREATE, "--dev", "--no-operator-member"])  # The stub then fails, because it cannot apply.
+    written = {file.name: file.read_text() for file in Path("bank/constitution").glob("*")}
+    assert (code, written) == ((Exit.REFUSED, {}) if edit else (Exit.CLUSTER, released))

@@ -71,7 +71,7 @@ def test_keys_generated_without_kubectl_are_found_by_their_namespace(ccf, monkey
 
     assert "Reusing" in ccf("keys save bank --member alice").err
     assert saved_certificate(ccf).read_text() == certificate("bank/members")
-    assert "Several networks" in ccf("keys save bank --member alice -n third", Exit.USAGE).err
+    assert "Several keys" in ccf("keys save bank --member alice -n third", Exit.USAGE).err
 
 
 def test_repeated_init_in_a_new_cluster_reports_that_it_keeps_the_keys_of_the_directory(ccf):
@@ -98,9 +98,9 @@ def test_password_in_the_address_of_a_cluster_is_not_stored_or_printed(ccf):
     assert "hunter22" not in "".join(outputs + [file.read_text() for file in config_directory().rglob("*.json")])
 
 
-def test_member_key_is_not_found_as_a_user(ccf):
+def test_member_key_is_used_as_a_user_only_with_a_notice(ccf):
     ccf(INIT)
-    assert "no key for user alice" in ccf("keys save bank --user alice", Exit.NOT_FOUND).err
+    assert "Reusing the key of member alice" in ccf("keys save bank --user alice").err
 
 
 def test_unrecorded_keys_stay_usable_but_are_not_given_to_a_new_user(ccf):

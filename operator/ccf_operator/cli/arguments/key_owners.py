@@ -68,24 +68,25 @@ def directory_for(target: Target, owner: Owner) -> Path:
 async def find(target: Target, role: Role, name: str) -> Path:
     """Return the directory of the key that --member or --user names. Raises Failure unless there is exactly one.
 
-    The recorded network can differ, because `init` cannot know where its files are applied or restored.
+    The recorded network can differ, because `init` cannot know where its files are applied or restored. Another
+    role's key is the last choice, because scripts call member endpoints with --user.
     """
     found = existing(target, name)
     network = await network_of(target)
     in_role = [path for path, owner in found.items() if owner.role is role]
-    unrecorded = [path for path, owner in found.items() if not owner.network]
     paths = (
         [path for path in in_role if found[path].network == network]
-        or [path for path in in_role if path in unrecorded]
+        or [path for path in in_role if not found[path].network]
         or [path for path in in_role if found[path].network.get("namespace") == network.get("namespace")]
         or in_role
-        or unrecorded
+        or [path for path, owner in found.items() if owner.network in (network, {})]
     )
     fix = "Check the name, or specify the certificate and key files instead."
     if not paths:
         raise Failure(Exit.NOT_FOUND, f"{key_files.key_directory(target.name)} has no key for {role} {name}.", fix)
     if len(paths) > 1:
-        raise Failure(Exit.USAGE, f"Several networks have a {role} {name}: {', '.join(map(str, paths))}", fix)
+        owners = "; ".join(f"{found[path]} in {path}" for path in paths)
+        raise Failure(Exit.USAGE, f"Several keys have this name: {owners}.", fix)
     if (owner := found[paths[0]]).role is not role or owner.network not in (network, {}):
         report_reuse(paths[0], name)
     return paths[0]

@@ -106,6 +106,8 @@ async def call(
         url, response, body = await _send_until_answered(send, time.monotonic() + timeout, polls=wait and is_read)
         _print_body(body)
         _require_success(response)
+        if is_read and response.status_code == httpx.codes.ACCEPTED:
+            warn("The result is not ready yet (202 Accepted). To wait for it, add --wait.")
         if wait and (_TX_ID in response.headers or not is_read):
             await _wait_for_commit(url, context, response.headers.get(_TX_ID), timeout)
 
@@ -148,7 +150,7 @@ async def _send_until_answered(
 ) -> tuple[str, httpx.Response, bytes]:
     """Send until the application is open. After the last recovery share, CCF first reads the private ledger.
 
-    With `polls`, also repeat the request while CCF fetches a receipt or historical state, which Retry-After shows.
+    With `polls`, also repeat the request while CCF fetches a receipt or historical state.
     """
     while True:
         url, response = await send()
@@ -157,10 +159,7 @@ async def _send_until_answered(
             if time.monotonic() >= deadline:
                 raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
             error_console().print("The service is not open yet and did not run the request. Retrying.")
-        elif response.status_code != httpx.codes.ACCEPTED or "retry-after" not in response.headers:
-            return url, response, body
-        elif not polls:
-            warn("The result is not ready yet (202 Accepted). With --wait, the plugin repeats a GET until it is.")
+        elif not polls or response.status_code != httpx.codes.ACCEPTED:
             return url, response, body
         elif time.monotonic() >= deadline:
             raise Failure(Exit.NOT_NOW, "The result is still not ready (202 Accepted).", "Retry, or raise --timeout.")

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from ccf_operator.cli.arguments.key_files import signing_key_paths
+from ccf_operator.cli.arguments.target import digest
 from ccf_operator.cli.arguments.user_files import read_bytes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.operator_pods import Lookup, OperatorPod, find_operator
@@ -17,6 +19,8 @@ from ccf_operator.cli.preflight.installation import judge_operator, watching
 from ccf_operator.model import labels
 
 _RBAC = "rbac.authorization.k8s.io"
+
+_RELEASED_CONSTITUTION = "39e28636d9f2c80150b7b4700b7ff936"
 
 
 async def require_operator(kubectl: Kubectl, namespace: str) -> list[OperatorPod]:
@@ -39,6 +43,13 @@ async def refuse_other_network(kubectl: Kubectl, blueprint: Blueprint) -> None:
     if found is not None and (found["metadata"].get("labels") or {}).get(DEVELOPMENT_LABEL) != "true":
         why = f"CCFNetwork {blueprint.name} already exists, and is not a development network."
         raise Failure(Exit.REFUSED, why, "Choose another name or namespace.")
+
+
+async def with_applied_constitution(kubectl: Kubectl, blueprint: Blueprint) -> Blueprint:
+    """Keep the built-in constitution if release 0.3.0 applied it. Its ConfigMap also outlives a deleted network."""
+    applied = (await kubectl.get("configmap", f"{blueprint.name}-constitution") or {}).get("data", {})
+    is_released = digest(applied) == _RELEASED_CONSTITUTION
+    return replace(blueprint, constitution=dict(sorted(applied.items()))) if is_released else blueprint
 
 
 async def refuse_other_data(kubectl: Kubectl, blueprint: Blueprint) -> None:

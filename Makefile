@@ -8,10 +8,11 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 # SUITE=quick, slow or extended limits a level to the tests of `make test`, `make test-slow` or `make test-extended`.
+# SUITE=both selects the first two.
 SUITE ?=
 # SLICE=n selects one slice of the extended tests. COMMIT=revision selects the slice that CI runs for that commit. The
 # slice depends only on the commit's files, so a new commit message does not change it.
-SLICES := 12
+SLICES := 24
 ifeq ($(origin COMMIT),command line)
 $(if $(filter command line,$(origin SLICE)),$(error Set either SLICE or COMMIT, not both))
 TREE := $(or $(shell git rev-parse --quiet --verify --short=8 '$(COMMIT)^{tree}'),$(error COMMIT=$(COMMIT) is not a commit))
@@ -24,13 +25,15 @@ SLICING = $(if $(SLICE),-p slices --slice=$(SLICE)/$(SLICES))
 RESULTS := build/results$(if $(SUITE),/$(SUITE))
 SELECTION_quick := quick
 SELECTION_slow := not quick$(if $(SLICE),, and not extended)
+SELECTION_both := $(if $(SLICE),,not extended)
 SELECTION_extended := extended
 SELECTION = $(SELECTION_$(SUITE))
 SELECTION_OR_DEFAULT = $(or $(SELECTION),$(if $(SLICE),,not extended))
 # TEST_SECONDS=n replaces the time limit that pyproject.toml sets for each test.
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml $(if $(TEST_SECONDS),-o faulthandler_timeout=$(TEST_SECONDS))
 # The simulation can run at the lowest priority, and a scenario can wait for others.
-simulation e2e: TEST_SECONDS = 2400
+simulation: TEST_SECONDS = 4800
+e2e: TEST_SECONDS = 2400
 soak e2e-gitops: TEST_SECONDS = 43200
 # Tests start Python hundreds of times. Without the bytecode cache, each start would recompile the project.
 unexport PYTHONDONTWRITEBYTECODE
@@ -53,14 +56,18 @@ check: lint ## Run lint, types, unit tests and a short simulation. Needs only Py
 
 LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 
+# `make test test-slow` runs each level once, with the tests of both suites. Its servers then start only once, and the whole
+# simulation runs in the background.
+BOTH_SUITES := $(and $(filter test,$(MAKECMDGOALS)),$(filter test-slow,$(MAKECMDGOALS)))
+
 test: ## Run the quick suite: lint, types, unit tests, the simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
-	@SLOW_SUITE=$(filter test-slow,$(MAKECMDGOALS)) $(LEVELS) quick unit component simulation contract integration e2e
+	$(if $(BOTH_SUITES),,@$(LEVELS) quick unit component simulation contract integration e2e)
 
 test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
 	$(if $(SLICE),@echo "This run includes slice $(SLICE) of $(SLICES) of the extended tests. To repeat it: make test-extended SLICE=$(SLICE)")
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
-	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) slow "simulation&" tooling contract integration e2e
+	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) $(if $(BOTH_SUITES),both unit component,slow) "simulation&" tooling contract integration e2e
 	@$(MAKE) --no-print-directory docs-site
 
 test-extended: $(STAMP) ## Run the extended tests on one CCF version. SLICE=n or COMMIT=revision selects one slice
@@ -105,9 +112,8 @@ component: $(STAMP) ## Run the tests in tests/unit that start processes or serve
 	$(PYTEST) --numprocesses=logical --dist=worksteal -m component \
 		$$(grep -rl --include='test_*.py' pytest.mark.component tests/unit)
 
-# The slow suite repeats the random histories, which Hypothesis marks, with more examples. `make test test-slow` therefore
-# runs them only there.
-SIMULATIONS_quick := not exhaustive$(if $(SLOW_SUITE), and not hypothesis)
+# The slow suite repeats the random histories, which Hypothesis marks, with more examples.
+SIMULATIONS_quick := not exhaustive
 SIMULATIONS_slow := hypothesis or exhaustive
 
 simulation: $(STAMP) ## Run fixed and random histories and all mutations. HISTORIES=n sets the random histories of each kind (default 20)

@@ -9,6 +9,8 @@ levels leave idle. Its tests must not depend on time.
 
 from __future__ import annotations
 
+import os
+import signal
 import subprocess
 import sys
 import time
@@ -22,6 +24,7 @@ RESULTS = Path("build/results")
 PROCESSORS = Path("/proc/stat")
 SLOWEST = 10
 """The number of slowest tests that are listed for each level."""
+_IN_BACKGROUND: list[subprocess.Popen[str]] = []
 
 
 @dataclass(frozen=True)
@@ -52,13 +55,33 @@ def run(suite: str, name: str, background: bool = False) -> Level:
     started, before = time.monotonic(), processor_times(PROCESSORS.read_text())
     command = ["make", "--no-print-directory", name, f"SUITE={suite}"]
     if background:
-        done = subprocess.run(["nice", "-n", "19", *command], capture_output=True, text=True, check=False)
-        print(f"\n{done.stdout}{done.stderr}", flush=True)
+        returncode = _run_when_idle(command)
     else:
-        done = subprocess.run(command, check=False)
+        returncode = subprocess.run(command, check=False).returncode
     worked, idle = (now - then for now, then in zip(processor_times(PROCESSORS.read_text()), before, strict=True))
-    found = read(name, _reports(suite, name), done.returncode, time.monotonic() - started)
+    found = read(name, _reports(suite, name), returncode, time.monotonic() - started)
     return replace(found, busy=worked / max(1, worked + idle))
+
+
+def _run_when_idle(command: list[str]) -> int:
+    """Run a command at the lowest priority, print its output, and return its exit status.
+
+    Linux divides the CPUs between sessions and control groups first, so niceness alone would still take half of them
+    from the test cluster. The command therefore gets its own session, which has the lowest priority too.
+    """
+    lowered = ["sh", "-c", '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@" 2>&1', "sh", *command]
+    with subprocess.Popen(lowered, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
+        _IN_BACKGROUND.append(process)
+        print(f"\n{process.communicate()[0]}", flush=True)
+    return process.returncode
+
+
+def _stop(number: int, _frame: object) -> None:
+    """Forward a signal to the background levels, which the terminal's signals do not reach, and exit."""
+    for process in _IN_BACKGROUND:
+        if process.returncode is None:
+            os.killpg(process.pid, number)
+    raise KeyboardInterrupt
 
 
 def processor_times(stat: str) -> tuple[int, int]:
@@ -111,4 +134,6 @@ def main(suite: str, names: list[str]) -> int:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, _stop)
+    signal.signal(signal.SIGTERM, _stop)
     sys.exit(main(sys.argv[1], sys.argv[2:]))

@@ -1,6 +1,9 @@
 from __future__ import annotations
 
 import os
+import signal
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -42,6 +45,8 @@ def test_proc_stat_is_split_into_busy_and_idle_ticks() -> None:
 MAKEFILE = """
 waiting: ; @timeout 60 cat pipe && echo "waiting $(SUITE) at niceness $$(nice)"; cp passed.xml results/slow/$@.xml
 other: ; @echo | timeout 60 tee pipe && cp passed.xml results/slow/$@.xml
+session: ; @cat /proc/self/autogroup
+endless: ; @exec 3>pipe; sleep 60; echo "not stopped" >&3
 failing: ; @cp failed.xml results/slow/$@.xml; false
 """
 
@@ -67,3 +72,18 @@ def test_a_background_level_runs_concurrently_at_the_lowest_priority(project, ca
 def test_a_failed_background_level_fails_the_suite(project, capsys) -> None:
     assert levels.main("slow", ["failing&"]) == 1
     assert "1 passed, 1 failed" in capsys.readouterr().out
+
+
+@pytest.mark.skipif(not Path("/proc/self/autogroup").exists(), reason="this kernel does not schedule by session")
+def test_only_the_session_of_a_background_level_gets_the_lowest_priority(project, capsys) -> None:
+    own = Path("/proc/self/autogroup").read_text()
+    levels.main("slow", ["session&"])
+    assert " nice 19\n" in capsys.readouterr().out
+    assert Path("/proc/self/autogroup").read_text() == own
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_background_level_stops_with_the_suite(project, number) -> None:
+    with subprocess.Popen([sys.executable, levels.__file__, "slow", "endless&"]) as suite, Path("pipe").open() as pipe:
+        suite.send_signal(number)
+        assert pipe.read() == ""

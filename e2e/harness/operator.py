@@ -57,18 +57,18 @@ class Operator:
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])
 
     def move_leader_to(self, machine: str) -> str:
-        """Place the leader on this Kubernetes node and the standby on another. Return the leader's pod."""
+        """Place the leader on this Kubernetes node and the passive replica on another. Return the leader's pod."""
         leader = eventually("one of the pods leads", self._leading_pod, within=30)
-        [standby] = self._pods() - {leader}
+        [passive] = self._pods() - {leader}
         if self._machine_of(leader) == machine:
-            if self._machine_of(standby) == machine:
-                self._replace(standby, machine)
+            if self._machine_of(passive) == machine:
+                self._replace(passive, machine)
             return leader
-        if self._machine_of(standby) != machine:
-            standby = self._replace(standby, *self.kubectl.names("nodes") - {machine})
+        if self._machine_of(passive) != machine:
+            passive = self._replace(passive, *self.kubectl.names("nodes") - {machine})
         self._replace(leader, machine)
-        eventually("the standby becomes the leader", lambda: self.leader() == standby, within=30)
-        return standby
+        eventually("the passive replica becomes the leader", lambda: self.leader() == passive, within=30)
+        return passive
 
     @contextmanager
     def frozen(self, pod: str) -> Iterator[None]:

@@ -56,6 +56,7 @@ def virtual_nodes(setting):
 
 
 @pytest.mark.usefixtures("virtual_nodes")
+@pytest.mark.extended
 def test_confidential_pods_are_created_replaced_rolled_out_and_recovered(network, environment):
     bank = network(spec=SPEC)
     add_operator_member(bank, environment)

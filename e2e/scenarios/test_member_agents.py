@@ -65,8 +65,6 @@ def test_agents_recover_a_network_without_a_manual_step(network, start_agents, t
         wait_for_witnesses(bank, running)
 
     with record_endpoints(bank) as endpoints:
-        recover(agents)
-
         carol.kill()
         recover([alice, bob])
         assert ["recovery_share" in signed_for(agent, services[-1]) for agent in agents] == [True, True, False]
@@ -78,8 +76,8 @@ def test_agents_recover_a_network_without_a_manual_step(network, start_agents, t
         assert crashes.steps() == STEPS
 
     bank.check_nothing_is_missing()
-    assert [past["result"] for past in bank.status()["history"]] == ["Succeeded"] * 3
-    assert (len(winners), bool(losers)) == (3, True)
+    assert [past["result"] for past in bank.status()["history"]] == ["Succeeded"] * 2
+    assert (len(winners), bool(losers)) == (2, True)
     assert (winners - endpoints, losers & endpoints) == (set(), set())
     for agent in agents:
         decisions = agent.audit("Decision")

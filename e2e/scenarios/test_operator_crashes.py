@@ -11,6 +11,7 @@ import pytest
 from e2e.harness.environment import Environment, install
 from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.operator import Operator
+from e2e.harness.tx_ids import TxID, tx_id
 from e2e.harness.waiting import eventually
 
 NewNetwork = Callable[..., Network]
@@ -18,8 +19,15 @@ Measured = Callable[[str, object], None]
 
 
 @pytest.mark.alone
-def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: NewNetwork, operator: Operator) -> None:
+def test_operator_killed_at_each_step_recovers_and_a_later_loss_requires_approval(
+    network: NewNetwork, operator: Operator
+) -> None:
     bank = network().open_with_writer()
+    _recover_while_the_operator_is_killed(bank, operator)
+    _lose_only_the_announced_entries(bank, operator)
+
+
+def _recover_while_the_operator_is_killed(bank: Network, operator: Operator) -> None:
     bank.kill(*bank.trusted()[:2])
     killed_at = _kill_at_each_step_until(bank, operator, ("AwaitingMembers", "AcceptService"))
     winner = bank.status()["attempt"]["winner"]
@@ -31,7 +39,35 @@ def test_recovery_continues_when_the_operator_is_killed_at_each_step(network: Ne
     assert [past["number"] for past in status["history"]] == [1], "the operator must continue the same attempt"
     assert status["history"][0]["winnerVolume"] == winner["volume"]
     assert status["history"][0]["txID"] == winner["txID"]
-    bank.check_nothing_is_missing()
+    bank.writer.wait_for_more()
+    assert bank.missing() == []
+
+
+def _lose_only_the_announced_entries(bank: Network, operator: Operator) -> None:
+    """Destroy all volumes but a lagging one while the operator is stopped, and approve the recovery."""
+    lagging = next(name for name in bank.trusted() if name != bank.primary())
+    volume = bank.volume_of(lagging)
+    bank.kill(lagging)
+    bank.wait_for("the node's exit is noticed", lambda s: s["reason"] == "NodesEnded")
+    beyond = tx_id(bank.writer.wait_for_more(10).committed[-1].tx_id)
+    bank.wait_for("the high-water mark is beyond the lagging ledger", lambda s: _high_water_mark(s) >= beyond)
+    mark = bank.status()["highWaterMark"]["txID"]
+    with operator.stopped():
+        bank.lose_all_volumes_but(volume)
+    blocked = bank.wait_for_phase("Blocked")
+    assert blocked["reason"] == "ApprovalRequired"
+    assert any(blocked["attempt"]["baseHighWaterMark"] in reported for reported in blocked["attempt"]["possibleLoss"])
+    before, approved = bank.committed(), bank.run_approval_command()
+    status = bank.let_members_recover(recoveries=2)
+    recovered = max(status["history"], key=lambda past: past["number"])["txID"]
+    assert tx_id(recovered) < tx_id(mark)
+    assert any(recovered in reported for reported in approved["possibleLoss"])
+    lost = bank.assert_only_approved_loss(before, recovered)
+    assert lost, "the scenario is meant to lose something"
+
+
+def _high_water_mark(status: dict[str, Any]) -> TxID:
+    return tx_id(status["highWaterMark"]["txID"])
 
 
 def _kill_at_each_step_until(bank: Network, operator: Operator, last: tuple[str, str]) -> list[tuple[str, str]]:

@@ -57,7 +57,7 @@ def start(api: Api, programs: Path) -> None:
     wait_until(
         lambda: all(one["spec"].get("drivers") for one in api.get(f"{_STORAGE}/csinodes")["items"]),
         "the registration of the CSI driver",
-        180,  # A restarted kubelet backs off for up to 122 s after it has tried the stale socket.
+        180,
     )
 
 

@@ -113,6 +113,8 @@ def _kill_processes(machine: Machine) -> None:
     cgroups.remove(machine.cgroup)
     if network.exists():
         network.unplug_pods(machine)
+    # A kubelet that finds the socket of a dead CSI driver ignores the next driver for up to two minutes.
+    (machine.directory / "kubelet/plugins_registry/csi.sock").unlink(missing_ok=True)
     # Delete the state that a real host keeps in memory, and the stale IP address leases.
     for transient in ("containerd-state", "cni-leases", "containerd.sock", "containerd.sock.ttrpc"):
         path = machine.directory / transient

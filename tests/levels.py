@@ -54,10 +54,7 @@ def run(suite: str, name: str, background: bool = False) -> Level:
         report.unlink()
     started, before = time.monotonic(), processor_times(PROCESSORS.read_text())
     command = ["make", "--no-print-directory", name, f"SUITE={suite}"]
-    if background:
-        returncode = _run_when_idle(command)
-    else:
-        returncode = subprocess.run(command, check=False).returncode
+    returncode = _run_when_idle(command) if background else subprocess.run(command, check=False).returncode
     worked, idle = (now - then for now, then in zip(processor_times(PROCESSORS.read_text()), before, strict=True))
     found = read(name, _reports(suite, name), returncode, time.monotonic() - started)
     return replace(found, busy=worked / max(1, worked + idle))

@@ -1,11 +1,11 @@
 """A pytest plugin that divides the tests marked `extended` into slices, so that each CI run can include one.
 
-`--slice 3/12` deselects the extended tests of the other eleven slices, and leaves all other tests selected.
+`--slice 3/24` deselects the extended tests of the other slices, and leaves all other tests selected.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from typing import NamedTuple
 
 import pytest
@@ -47,14 +47,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def assign(items: list[pytest.Item], total: int) -> dict[pytest.Item, int]:
-    """Deal the extended tests of each directory to the slices in turn. Return the slice of each test.
-
-    The scenarios that run alone take longest, so they are dealt first. This keeps the slices similar in duration.
-    """
+    """Deal each extended test to the shortest slice of its directory, the longest test first. Return their slices."""
     extended = [item for item in items if item.get_closest_marker("extended")]
-    dealt: Counter[object] = Counter()
+    minutes: defaultdict[object, list[int]] = defaultdict(lambda: [0] * total)
     numbers = {}
-    for item in sorted(extended, key=lambda one: one.get_closest_marker("alone") is None):
-        numbers[item] = dealt[item.path.parent] % total + 1
-        dealt[item.path.parent] += 1
+    for item in sorted(extended, key=_minutes, reverse=True):
+        slices = minutes[item.path.parent]
+        shortest = slices.index(min(slices))
+        slices[shortest] += _minutes(item)
+        numbers[item] = shortest + 1
     return numbers
+
+
+def _minutes(item: pytest.Item) -> int:
+    """Estimate the time that a test adds to a run. A long one states it, as in `extended(minutes=5)`."""
+    return next(item.iter_markers("extended")).kwargs.get("minutes", 2 if item.get_closest_marker("alone") else 1)

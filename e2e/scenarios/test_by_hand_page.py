@@ -25,7 +25,7 @@ def terminal(setting: Setting, tmp_path: Path) -> Iterator[Terminal]:
         yield opened
 
 
-@pytest.mark.extended
+@pytest.mark.extended(minutes=4)
 @pytest.mark.alone
 def test_manual_recovery_loses_nothing_and_the_operator_resumes_management(
     network: NewNetwork, operator: Operator, terminal: Terminal, tmp_path: Path

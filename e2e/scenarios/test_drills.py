@@ -92,6 +92,7 @@ def back_up(bank, bucket):
     bank.kubectl.run("wait", "ccfbackup/bank", "--for=condition=Verified", "--timeout=180s", timeout=200)
 
 
+@pytest.mark.extended(minutes=5)
 @pytest.mark.alone
 @pytest.mark.usefixtures("strict_namespace")
 def test_both_drills_pass_next_to_a_busy_network_in_a_strict_namespace(network, user, bucket, measured):

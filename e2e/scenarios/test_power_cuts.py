@@ -85,7 +85,7 @@ def test_candidates_that_lose_power_between_two_containers_are_replaced_before_t
     assert bank.missing() == []
 
 
-@pytest.mark.extended
+@pytest.mark.extended(minutes=5)
 def test_ten_power_cuts_at_random_moments_lose_no_entry_of_a_synchronous_network(network, setting, measured):
     """CUT_SEED selects other moments and hosts.
 

@@ -15,6 +15,7 @@ pytestmark = [pytest.mark.extended, pytest.mark.alone]
 FIRST_RELEASE_WITH_SITES = "d4580347"
 
 
+@pytest.mark.extended(minutes=4)
 @pytest.mark.parametrize("upgraded_first", ["active", "standby"])
 def test_released_sites_can_fail_over_after_each_upgrade(environment, operator, sites, tmp_path, upgraded_first):
     released = build_checkout(environment, unpack(FIRST_RELEASE_WITH_SITES, tmp_path))

@@ -27,6 +27,7 @@ def sites(environment, operator, sites):
     return sites
 
 
+@pytest.mark.extended(minutes=7)
 def test_agents_accept_a_switchover_and_the_way_back_after_a_store_outage(sites, tmp_path):
     east, west = sites
     nodes = east.network.uids()
@@ -54,6 +55,7 @@ def test_agents_accept_a_switchover_and_the_way_back_after_a_store_outage(sites,
     east.network.check_nothing_is_missing()
 
 
+@pytest.mark.extended(minutes=5)
 def test_failovers_lose_only_what_they_announce_and_a_returning_site_stays_down(sites, tmp_path, measured):
     east, west = sites
     west.bucket.allow("west", WRITE)

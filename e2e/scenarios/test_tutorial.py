@@ -35,7 +35,7 @@ def terminal(environment: Environment) -> Iterator[Terminal]:
     kubectl.delete("namespace", [NAMESPACE], "--wait=false")
 
 
-@pytest.mark.extended
+@pytest.mark.extended(minutes=4)
 @pytest.mark.alone
 def test_tutorial_commands_recover_the_network_and_keep_the_committed_entry(terminal: Terminal) -> None:
     page = Reading("get-started/recovery-tutorial.md", __file__)

@@ -44,12 +44,17 @@ def collect(tmp_path):
 
 
 def test_each_extended_test_is_in_one_slice_and_other_tests_always_run(collect) -> None:
-    assert collect("--slice=1/2") == ["regular", "parallel[1]", "alone[0]", "alone[2]"]
-    assert collect("--slice=2/2") == ["regular", "parallel[0]", "alone[1]"]
+    assert collect("--slice=1/2") == ["regular", "alone[0]", "alone[2]"]
+    assert collect("--slice=2/2") == ["regular", "parallel[0]", "parallel[1]", "alone[1]"]
+
+
+def test_a_long_test_has_a_slice_to_itself(collect, tmp_path) -> None:
+    (tmp_path / "second/test_second.py").write_text(f"{TESTS}\n@pytest.mark.extended(minutes=8)\ndef test_long(): ...")
+    assert collect("--slice=1/2") == ["regular", "long"]
 
 
 def test_a_narrower_selection_moves_no_test_to_another_slice(collect) -> None:
-    assert collect("--slice=2/2", "second", "-m", "extended and not alone") == ["parallel[0]"]
+    assert collect("--slice=2/2", "second", "-m", "extended and not alone") == ["parallel[0]", "parallel[1]"]
 
 
 @pytest.mark.parametrize("text", ["0/12", "13/12", "3", "all/12", "-1/12"])

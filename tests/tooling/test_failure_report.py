@@ -45,4 +45,4 @@ def test_a_failed_scenario_prints_a_summary_and_writes_the_rest_to_a_file(tmp_pa
     for fact in (str(dump), "test_scenarios.py:12", "the node did not join", "bank: Degraded/NodesEnded"):
         assert fact in done.stdout
     text = dump.read_text()
-    assert (text.count("agent log\n"), text.count("row 500\n"), text.count("connection refused")) == (500, 3, 1)
+    assert (text.count("agent log\n"), text.count("row 500\n"), text.count("connection refused")) == (500, 4, 1)

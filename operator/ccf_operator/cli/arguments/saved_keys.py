@@ -126,7 +126,7 @@ async def _network(target: Target) -> dict[str, str]:
     network = await target.identify()
     if target.url is None:
         config = json.loads(await target.kubectl.config)
-        network["context"] = target.kubectl.context or config.get("current-context", "")
+        network |= {"context": target.kubectl.context or config.get("current-context", "")}
     return network
 
 

@@ -77,10 +77,13 @@ async def users(session: Session) -> dict[str, UserRow]:
 
 async def warn_about_shared_keys(session: Session, actions: Sequence[Action]) -> None:
     """Warn if a new member or user has the key of another. This is no error, because a renewal can keep its key."""
-    for action in (action for action in actions if action["name"] in ("set_member", "set_user")):
-        members = await session.read("/gov/service/members", parse_members)
-        holders = [("member", member.certificate, member.encryption_key) for member in members]
-        holders += [("user", user.certificate, None) for user in (await users(session)).values()]
+    additions = [action for action in actions if action["name"] in ("set_member", "set_user")]
+    if not additions:
+        return
+    members = await session.read("/gov/service/members", parse_members)
+    holders = [("member", member.certificate, member.encryption_key) for member in members]
+    holders += [("user", user.certificate, None) for user in (await users(session)).values()]
+    for action in additions:
         pem = str(arguments_of(action).get("cert"))
         encryption = str(arguments_of(action).get("encryption_pub_key")).split()
         for role, other, key in holders:

@@ -15,7 +15,7 @@ from ccf_operator.domain.backups.conditions import (
     set_verified,
 )
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier, plan_backup_pod
-from ccf_operator.domain.backups.pod_reports import report_of
+from ccf_operator.domain.backups.pod_reports import report_of, waiting_cause
 from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
@@ -60,6 +60,8 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
         set_incomplete(
             status, BackupReason.COPYING, f"The copier pod is copying the ledger of node {status.node}.", view.now
         )
+    elif cause := waiting_cause(pod):
+        set_incomplete(status, BackupReason.STARTING, f"Pod {pod.name} has not started yet: {cause}", view.now)
     return True
 
 

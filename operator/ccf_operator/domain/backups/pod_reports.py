@@ -18,6 +18,11 @@ def report_of(kind: Kind, pod: PodView, now: datetime) -> BackupReport | None:
     if outcome.cause is Cause.DELETED:
         return BackupReport(problem=f"Pod {pod.name} was deleted before it finished.")
     if outcome.missed_deadline:
-        why = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
+        why = waiting_cause(pod)
         return BackupReport(problem=f"Pod {pod.name} did not start: {why or 'Kubernetes reports no reason.'}")
     return BackupReport(problem=pod.message or f"Pod {pod.name} failed.") if outcome.is_over else None
+
+
+def waiting_cause(pod: PodView) -> str | None:
+    """Return why the pod has not started, if Kubernetes reports it."""
+    return pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason

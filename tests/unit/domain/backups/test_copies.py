@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
@@ -113,6 +115,21 @@ def test_failed_copy_is_retried_on_another_node() -> None:
     assert decide(failed, now=60).status.node == "n2"
     two = network(nodes=[serving("n0"), serving("n1")])
     assert decide(failed, now=60, network=two).status.node == "n0"
+
+
+@pytest.mark.parametrize(
+    ("state", "cause"),
+    [
+        ({"unschedulable": "Insufficient memory.", "scanner": ContainerView()}, "Insufficient memory."),
+        ({"scanner": ContainerView(waiting_message='secret "s3" not found')}, 'secret "s3" not found'),
+    ],
+)
+def test_copier_that_cannot_start_shows_the_cause_before_its_deadline(state, cause):
+    plan = decide(decide().status, replace(backup_pod(), phase="Pending", **state))
+    assert condition(plan) == ("False", "Starting")
+    assert cause in plan.status.conditions[0].message
+    assert not plan.delete
+    assert plan.status.failures == 0
 
 
 def test_rejected_copier_pod_is_reported_and_retried_after_a_delay() -> None:

@@ -46,6 +46,7 @@ from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
     nodes_unheard_by_primary,
     nodes_without_primary,
+    replies_to_primary,
 )
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.names import NODE_PORT
@@ -226,6 +227,8 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     unheard += [
         record for record in nodes_without_primary(context.status, observed, context.now) if record not in unheard
     ]
+    if unheard and not silent and all(replies_to_primary(observed, record) for record in unheard):
+        return _end_stalled(context, unheard[0])
     steps = [
         *(check_network_before_ending(context, living) if living else ()),
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
@@ -243,6 +246,16 @@ def _check_foreign_nodes(context: ReadOnlyContext, observed: ServiceView) -> Mes
         f"scaling may wait. Ask the owner to check the node and its connection to port {NODE_PORT} of the other nodes."
     )
     return for_person(ActionKind.FIX_NETWORK, step, targets=titles) if unheard else None
+
+
+def _end_stalled(context: ReadOnlyContext, record: NodeRecord) -> Message:
+    """Advise replacing a node that rejects the primary's entries. That is safe, as the others form a quorum."""
+    step = Step(
+        f"Node {record.name} is connected to the primary but does not accept its transactions, and may not recover on "
+        "its own. The other nodes form a quorum. To replace the node, run:",
+        commands_for(context).delete_pods([record.name]),
+    )
+    return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
 
 
 def _replace_disconnected(context: ReadOnlyContext, record: NodeRecord) -> Step:

@@ -31,8 +31,8 @@ MARK_INTERVAL = timedelta(seconds=5)
 CONFIRMATIONS_PER_RPO = 10
 """How many times the mark is confirmed within the RPO of a standing approval. Each time writes the status."""
 
-FOREIGN_ACK_MS = 5_000
-"""How recent a foreign node's acknowledgement must be to show that the node follows the primary."""
+RECENT_ACK_MS = 5_000
+"""How recent a node's acknowledgement must be to show that the node is in contact with the primary."""
 
 
 @dataclass(frozen=True)
@@ -126,12 +126,17 @@ def _view(observation: Observation, key: str, nodes: tuple[str, ...]) -> Service
     return ServiceView(key, answered, None)
 
 
-def _foreign_followers(observation: Observation, primary: ConsensusDetails, answers: Iterable[NodeAnswers]) -> NodeIds:
-    """Return the foreign nodes that have recently acknowledged entries of this primary.
+def recently_heard(primary: ConsensusDetails) -> list[str]:
+    """Return the IDs of the nodes that have recently replied to this primary's entries. A rejection also counts.
 
     CCF resets the time of every acknowledgement when a node becomes the primary, but it also resets the seqno to zero.
     """
-    heard = (node for node, ack in primary.acks.items() if ack.seqno > 0 and ack.last_received_ms < FOREIGN_ACK_MS)
+    return [node for node, ack in primary.acks.items() if ack.seqno > 0 and ack.last_received_ms < RECENT_ACK_MS]
+
+
+def _foreign_followers(observation: Observation, primary: ConsensusDetails, answers: Iterable[NodeAnswers]) -> NodeIds:
+    """Return the foreign nodes that this primary has recently heard from."""
+    heard = recently_heard(primary)
     return frozenset(classify_unrecorded(observation.status, observation.name, observation.uid, heard, answers).foreign)
 
 

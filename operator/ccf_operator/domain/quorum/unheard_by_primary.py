@@ -12,7 +12,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.service import ServiceView, recently_heard
 from ccf_operator.model import names
 
 UNHEARD_MS = 30_000
@@ -41,11 +41,7 @@ def nodes_unheard_by_primary(
 
 
 def nodes_without_primary(status: NetworkStatus, observed: ServiceView, now: datetime) -> list[NodeRecord]:
-    """Return the nodes that have reported no primary for `UNHEARD_MS`, although the service has one.
-
-    CCF 7.0.0-dev6 to dev8 can leave a backup in this state permanently after a network partition. The backup rejects
-    the primary's entries, and the primary never resends from an early enough point (microsoft/CCF #7618).
-    """
+    """Return the nodes that have reported no primary for `UNHEARD_MS`, although the service has one."""
     since = {evidence.node: evidence.at for evidence in status.quorum.evidence}
     return [
         record
@@ -58,6 +54,15 @@ def nodes_without_primary(status: NetworkStatus, observed: ServiceView, now: dat
         and record.name in since
         and now - since[record.name] >= timedelta(milliseconds=UNHEARD_MS)
     ]
+
+
+def replies_to_primary(observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether messages pass between a node and the primary in both directions.
+
+    If the node still reports no primary, it rejects the primary's entries. That can be permanent (CCF facts §14.6).
+    """
+    leader = observed.leader
+    return leader is not None and leader.consensus is not None and record.node_id in recently_heard(leader.consensus)
 
 
 def describe_unheard(observed: ServiceView) -> str:

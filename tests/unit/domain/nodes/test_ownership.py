@@ -12,7 +12,7 @@ from ccf_operator.cli.governance.node_changes import node_changes
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
 from ccf_operator.domain.nodes.ownership import is_own_node
 from ccf_operator.domain.presentation.service_summary import nodes_silent
-from ccf_operator.domain.quorum.service import FOREIGN_ACK_MS
+from ccf_operator.domain.quorum.service import RECENT_ACK_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
 from unit.domain.given import UID, configuration, context, node_id, quorum, record, spec, status, terminated, view
@@ -87,7 +87,7 @@ def test_the_trust_command_removes_no_node_without_a_record() -> None:
     ("name", "ack", "primary"),
     [
         pytest.param("manual", Ack(20, 10), "a", id="recent"),
-        pytest.param("manual", Ack(20, FOREIGN_ACK_MS), None, id="old"),
+        pytest.param("manual", Ack(20, RECENT_ACK_MS), None, id="old"),
         pytest.param("manual", Ack(0, 10), None, id="reset by an election"),
         pytest.param(LOST, Ack(20, 10), None, id="own node"),
     ],

@@ -35,12 +35,12 @@ from unit.domain.presentation.summaries import Summary, summarize
 NODES = tuple(record(n, joined_at=at(0), command=Command.START if n == "a" else Command.JOIN) for n in "abc")
 
 
-def with_ack_age(after_ms: int, **others: NodeAnswers) -> dict[str, NodeAnswers]:
+def with_ack_age(after_ms: int, seqno: int = 20, **others: NodeAnswers) -> dict[str, NodeAnswers]:
     """Return answers in which the primary `a` last received an acknowledgement from `c` `after_ms` ago."""
     responses = {**quorum("a", "b", members="abc"), "c": answers("c", configs=[config(*"abc")]), **others}
     leader = responses["a"]
     assert leader.consensus is not None
-    acks = {**leader.consensus.acks, node_id("c"): Ack(20, after_ms)}
+    acks = {**leader.consensus.acks, node_id("c"): Ack(seqno, after_ms)}
     return {**responses, "a": replace(leader, consensus=replace(leader.consensus, acks=acks))}
 
 
@@ -94,20 +94,30 @@ def test_unheard_node_appears_in_the_evidence_and_the_next_step(wording) -> None
     assert summary.next_step == wording
 
 
-def test_replacement_is_suggested_for_a_connected_node_that_follows_no_primary(wording) -> None:
-    """In CCF 7.0.0-dev7, a partition can leave a backup that permanently rejects the primary's messages."""
-    of = status(*NODES, configuration=configuration(*"abc"))
-    first = context_with(of, with_ack_age(0))
-    first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
-    for after, reported in ((20, ""), (60, "kubectl -n")):
-        ctx = context_with(first.status, with_ack_age(0), after=after)
-        service_view = view(ctx)
-        ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
-        summary = summarize(ctx, service_view, None, MembershipChanges())
-        assert reported in (summary.next_step or "")
-        assert bool(summary.next_step) == bool(reported)
-    assert "kubectl -n default delete pod c" in summary.next_step.splitlines()
+def summary_after(seconds, responses):
+    """Return the summary after the nodes have given the same responses for this long."""
+    current = status(*NODES, configuration=configuration(*"abc"))
+    for after in (0, seconds):
+        ctx = context_with(current, responses, after=after)
+        ctx.status.quorum = judge_quorum(ctx, view(ctx), judge_service_loss(ctx, view(ctx)))
+        current = ctx.status
+    return summarize(ctx, view(ctx), None, MembershipChanges())
+
+
+def test_node_that_rejects_the_primarys_entries_is_not_a_network_problem(wording):
+    """In CCF 7.0.0-dev7, an election timeout can leave a backup that permanently rejects the primary's entries."""
+    assert not summary_after(20, with_ack_age(0)).next_step
+    summary = summary_after(60, with_ack_age(0))
+    assert (summary.required.kind, summary.required.targets) == (ActionKind.END_NODES, ["c"])
+    assert summary.required.command == "kubectl -n default delete pod c"
     assert summary.next_step == wording
+
+
+@pytest.mark.parametrize(
+    "responses", [with_ack_age(10_000), with_ack_age(0, seqno=0)], ids=["old reply", "no reply since the election"]
+)
+def test_network_is_suspected_without_a_recent_reply_to_the_primary(responses):
+    assert summary_after(60, responses).required.kind is ActionKind.FIX_NETWORK
 
 
 def test_unheard_trusted_joiner_is_reported_as_a_network_problem(wording) -> None:

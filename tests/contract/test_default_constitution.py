@@ -139,7 +139,7 @@ async def check_application(service: GovernedService) -> None:
     await service.accept(set_app({"post": implicit, "get": local, "head": on_backup, "put": local | ENDPOINT}))
     rows = await service.table("gov.endpoints")
     stored = {route.split()[0]: json.loads(row)["forwarding_required"] for route, row in rows.items()}
-    assert stored == {b"POST": "always", b"GET": "sometimes", b"HEAD": "never", b"PUT": "always"}
+    assert stored == {b"POST": "always", b"GET": "never", b"HEAD": "never", b"PUT": "always"}
     assert await call_app(service) == {"calls": 1}
     in_camel_case = (await service.get("service/javascript-app"))["endpoints"]["/count"]
     await service.accept(action("remove_js_app"))

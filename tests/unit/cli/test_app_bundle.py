@@ -191,7 +191,7 @@ def test_functions_are_skipped_without_the_engine(deploy, monkeypatch):
     [
         ({}, "always"),
         ({"redirection_strategy": "to_primary"}, "always"),
-        ({"redirection_strategy": "none"}, "sometimes"),
+        ({"redirection_strategy": "none"}, "never"),
         ({"redirectionStrategy": "to_backup"}, "never"),
         ({"forwardingRequired": "never"}, None),
     ],

@@ -12,8 +12,8 @@ from ccf_operator.constitution import engine
 from ccf_operator.inputs.user_text import BadInput
 
 _POLICIES = ("user_cert", "member_cert", "any_cert", "jwt", "user_cose_sign1", "no_auth")
-_FORWARDING = {"none": "sometimes", "to_backup": "never"}
-"""By redirection strategy. Other endpoints are always forwarded. The default constitution has the same rule."""
+_FORWARDING = {"none": "never", "to_backup": "never"}
+"""By redirection strategy. Other endpoints are always forwarded. CCF 7.0.19 and our constitution do the same."""
 _UNCERTAIN = re.compile(r"InternalError|ReferenceError: (?!(require|module|exports|process|Buffer|window) )")
 """A node can have higher limits and more globals than the plugin, but not the globals of Node.js or a browser."""
 _REBUILD = "Correct the name, or rebuild the bundle"

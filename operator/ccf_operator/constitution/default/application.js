@@ -30,7 +30,7 @@ function ensureDistinct(names, kind) {
 const modulePath = (name) => (name.startsWith("/") ? name : `/${name}`);
 
 // Nodes before CCF 7.0.19 need forwarding_required. The default redirection strategy is to_primary.
-const FORWARDING = { none: "sometimes", to_backup: "never" };
+const FORWARDING = { none: "never", to_backup: "never" };
 
 function endpointRows(bundle) {
   return Object.entries(bundle.metadata.endpoints).flatMap(([url, methods]) =>

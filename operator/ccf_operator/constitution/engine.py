@@ -8,7 +8,7 @@ operator uses this module only through `sandbox`.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from importlib.resources import files
@@ -36,12 +36,24 @@ _WATCH = "(evaluation) => void evaluation.catch((error) => { globalThis.failure 
 """Evaluating a module returns a promise. This script records its error, which would otherwise be lost."""
 _EXPORTS = """var $state$ = {};
 for (const [name, value] of [["ccf", ccf], ["snp_attestation", {}]])
-  Object.defineProperty(globalThis, name, { get() { $state$.usedService = true; return value; }, set() {} });
-() => JSON.stringify([Object.getOwnPropertyNames($state$.own).map((name) => {
+  Object.defineProperty(globalThis, name, { get() { $state$.isGuessing = true; return value; }, set() {} });
+$state$.placeholder = new Proxy(function () {}, {
+  get: (_, name) => ({ [Symbol.toPrimitive]: () => "", *[Symbol.iterator]() {} })[name] ?? $state$.placeholder,
+  apply: () => $state$.placeholder,
+  construct: () => $state$.placeholder,
+});
+(evaluation) => {
   const isCallable = (value) => typeof value === "function" && !/^class[ {]/.test(value);
-  try { return [name, $state$.own[name] == null || isCallable($state$.own[name]) || !$state$.done]; }
-  catch { return [name, null]; }
-}), $state$.usedService && !/is not defined/.test(globalThis.failure) ? null : globalThis.failure])"""
+  const exports = Object.getOwnPropertyNames($state$.own).map((name) => {
+    try { return [name, $state$.own[name] == null || isCallable($state$.own[name]) || !$state$.done]; }
+    catch { return [name, $state$.isGuessing ?? null]; }
+  });
+  const isRelevant = (error) => !$state$.isGuessing || /^ReferenceError|top-level await/.test(error);
+  // CCF runs no promise jobs, so only an evaluation that has already ended counts.
+  Promise.race([evaluation, Promise.reject("CCF does not continue after a top-level await")])
+    .then(() => null, (error) => (isRelevant(error) ? String(error) : null))
+    .then((failure) => { $state$.report = JSON.stringify([exports, failure]); });
+}"""
 
 Tables = Mapping[str, Mapping[str, bytes]]
 SINGLE_KEY = "\0" * 8
@@ -114,19 +126,22 @@ def exported_functions(source: str) -> list[str]:
         raise _thrown(str(error)) from None
 
 
-def module_exports(source: str) -> tuple[dict[str, bool | None], str | None]:
+def module_exports(source: str, placeholders: Iterable[str] = ()) -> tuple[dict[str, bool | None], str | None]:
     """Return whether each export of an application's module can be a function, and the error that stopped its loading.
 
-    An unset export is None. An error that the absent service may cause is omitted. Raises Thrown for a compile error.
+    An unset export is None. `placeholders` are variables that get a value which allows any use. An error that they or
+    the absent service may cause is omitted. Raises Thrown for a compile error.
     """
     context = _context("", False, Environment({}, {}, {}, checks_constitutions=False, recovering=False))
     body = "//" + source if source.startswith("#!") else source
+    body = "".join(f"const {name} = $state$.placeholder; $state$.isGuessing = true; " for name in placeholders) + body
     try:
-        report = context.eval(_EXPORTS)
+        watch = context.eval(_EXPORTS)
         body = f"import * as $exports$ from '<input>'; $state$.own = $exports$; {body}\n;$state$.done = true"
-        context.eval(_WATCH)(context.module(body))
-        context.execute_pending_job()
-        exports, failure = json.loads(report())
+        watch(context.module(body))
+        while (report := context.eval("$state$.report")) is None and context.execute_pending_job():
+            pass
+        exports, failure = json.loads(report)
         return dict(exports), failure
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None

@@ -71,7 +71,12 @@ def test_imported_dependencies_of_a_build_are_included(deploy):
     assert [f"src/{one['name']}" for one in action["args"]["bundle"]["modules"]] == list(files)
 
 
+def test_import_in_a_template_is_only_text(deploy):
+    assert not deploy(APP | {"src/app.js": "const text = `\\`\nimport x from 'gone'`"}).err
+
+
 INVALID = {
+    "imports indented": APP | {"src/unused.js": "  import 'indented';"},
     "neither app.json": {"src/endpoints/app.json": METADATA},
     "npm run build": {"app.json": METADATA, "src/app.ts": SOURCE},
     "imports lodash": APP | {"src/app.js": "import * as _ from 'lodash';"},
@@ -126,7 +131,9 @@ def bundle_with(source, **fields):
         "ccf.enableUntrustedDateTime(true); const rows = ccf.kv.rows; export const {get} = {get() {}}",
         "export let get = {}; get = ccf.extension.handler()",
         "const verify = snp_attestation.verifySnpAttestation; export const get = () => verify()",
-        "#!/usr/bin/env node\nexport const get = await (() => {})",
+        "#!/usr/bin/env node\nexport const get = async () => await 1",
+        "import w from './b.js'; if (w(1) !== 1) throw new Error('version'); export const get = () => {}",
+        "import w from './b.js'; class A extends w(Object) {}; [...w([])]; export const get = () => A",
         "export {default as wrap} from './b.js'; export * as b from './b.js'; export function get() {}",
     ],
 )
@@ -144,6 +151,10 @@ def test_working_bundle_is_proposed_unchanged_without_a_warning(deploy, source):
         (bundle_with("import w from './b.js'; ccf.gone(); export const put = w()"), "exports no function"),
         (bundle_with("const a = require('a'); export const get = () => a"), "require is not defined"),
         (bundle_with("throw new Error('unset'); export const get = () => ccf.kv"), "Error: unset"),
+        (bundle_with("export const get = await (() => {})"), "top-level await"),
+        (bundle_with("await new Promise(() => {}); export const get = () => {}"), "top-level await"),
+        (bundle_with("Promise.resolve().then(Date); null.a; export const get = () => {}"), "TypeError"),
+        (bundle_with("export const get = late; const late = () => {}"), "late is not initialized"),
         (bundle_with("export class get {}"), "exports no function"),
         (bundle_with("export const get = 1"), "exports no function"),
         (bundle_with("export * from './lib/all.js'", js_function="put"), "exports no function"),
@@ -172,6 +183,11 @@ def test_broken_endpoint_is_refused_however_it_is_proposed(deploy, bundle, messa
         ("export const get = extension.handler()", "extension is not defined"),
         ("export const get = globalThis.extension.handler()", "TypeError"),
         ("import './b.js'; export const get = require('a')", "require is not defined"),
+        ("export const get = () => {}; await 1", "top-level await"),
+        ("if (!ccf.extension) await 1; export const get = () => {}", "top-level await"),
+        ("import w from './b.js'; export const get = await w(() => {})", "top-level await"),
+        ("import w from './b.js'; `${new (w(Map))().size}`; export const get = typo", "typo is not defined"),
+        ("import w from './b.js'; export const get = w(late); const late = () => {}", "late is not initialized"),
         ("export {get} from './b.js'", "re-exports"),
         ("export * from './lib/all.js'", "re-exports"),
         ("import /* unusual */ {get} from './b.js'; export {get}", "cannot analyze"),

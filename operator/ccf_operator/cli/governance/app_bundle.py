@@ -11,7 +11,8 @@ from ccf_operator.ccf.governance.actions import set_js_app
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes
 from ccf_operator.cli.governance.app_check import endpoints_in
-from ccf_operator.cli.governance.app_modules import resolve
+from ccf_operator.cli.governance.app_modules import analyze, possible_imports
+from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_keys import embeds_private_key
 from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
@@ -19,12 +20,6 @@ from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
 _FORMS = "Specify a directory with app.json and src/, a bundle.json, or a proposal whose only action is set_js_app"
 _BUILD = "If the application uses TypeScript or npm packages, build it first, usually with: npm run build"
 _SUFFIXES = (".js", ".mjs")
-_POSSIBLE_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["']([^"'\n\0]+)["']""")
-# The first alternatives consume comments and strings, in which an import is only text.
-_STATIC_IMPORT = re.compile(
-    r"""//.*|/\*(?s:.*?)\*/|`[^`]*`|".*?"|'.*?'|^(?:import|export)\b(?:[\w$\s{},*]*\bfrom)?\s*["'](.+?)["']""",
-    re.MULTILINE,
-)
 
 
 def locate_app(path: Path) -> Path:
@@ -79,10 +74,10 @@ def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
         if not Path(os.path.realpath(root / name)).is_relative_to(root.resolve()):
             raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
         source = modules[name] = _read(root / name)
-        for specifier in filter(None, _STATIC_IMPORT.findall(source)):
-            if resolve(specifier, name) not in available:
-                raise BadInput(f"{root / name} imports {specifier}, but {root} has no such JavaScript file", _BUILD)
-        pending |= ({resolve(one, name) for one in _POSSIBLE_IMPORT.findall(source)} & available) - modules.keys()
+        possible = possible_imports(name, source)
+        if possible - available and engine.IS_INSTALLED and (absent := set(analyze(name, source).imports) - available):
+            raise BadInput(f"{root / name} imports {min(absent)}, but {root} has no such JavaScript file", _BUILD)
+        pending |= (possible & available) - modules.keys()
     return dict(sorted(modules.items()))
 
 

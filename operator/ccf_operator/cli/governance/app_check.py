@@ -14,7 +14,9 @@ from ccf_operator.inputs.user_text import BadInput
 _POLICIES = ("user_cert", "member_cert", "any_cert", "jwt", "user_cose_sign1", "no_auth")
 _FORWARDING = {"none": "never", "to_backup": "never"}
 """By redirection strategy. Other endpoints are always forwarded. CCF 7.0.19 and our constitution do the same."""
-_UNCERTAIN = re.compile(r"InternalError|ReferenceError: (?!(require|module|exports|process|Buffer|window) )")
+_UNCERTAIN = re.compile(
+    r"InternalError|ReferenceError: (?!(require|module|exports|process|Buffer|window) ).* not defined"
+)
 """A node can have higher limits and more globals than the plugin, but not the globals of Node.js or a browser."""
 _REBUILD = "Correct the name, or rebuild the bundle"
 
@@ -73,20 +75,17 @@ def _load(handlers: set[tuple[str, str]], sources: dict[str, str]) -> dict[str, 
     pending = {name for name, _ in handlers}
     while pending:
         name = min(pending)
-        try:
-            modules[name] = analyze(name, sources[name])
-        except engine.Thrown as error:
-            raise BadInput(f"Module {name} is not valid JavaScript: {error}", "Correct the module") from None
+        modules[name] = analyze(name, sources[name])
         if missing := modules[name].imports.keys() - sources.keys():
             raise BadInput(f"Module {name} imports {min(missing)}, which is not in the bundle", _REBUILD)
         if (exports := modules[name].exports) is None:
             warn(f"The plugin cannot analyze module {name}, and skipped the check of its exports.")
-        elif (failure := modules[name].failure) and "is not initialized" not in failure:  # `analyze` unsets imports.
+        elif failure := modules[name].failure:
             may_load = modules[name].imports or re.search("globalThis|typeof", sources[name])
             is_needed = any((name, export) in handlers for export in exports if exports[export] is None)
             if is_needed and not may_load and not _UNCERTAIN.match(failure):
                 raise BadInput(f"Module {name} cannot load: {failure}", "Correct the module")
-            warn(f"Module {name} threw '{failure}' while the plugin loaded it. Its endpoints may fail in CCF.")
+            warn(f"Module {name} did not finish loading in the plugin: {failure}. Its endpoints may fail in CCF.")
         pending = (pending | modules[name].imports.keys()) - modules.keys()
     return modules
 
@@ -110,6 +109,6 @@ def _check_links(handlers: dict[str, tuple[str, str]], modules: dict[str, Module
         if function in own or not may_export(name, function, set()):
             raise BadInput(f"{route} uses {function}, but {name} exports no function with that name", _REBUILD)
         warn(
-            f"{route} uses {function}, which {name} re-exports with 'export ... from'. On some CCF versions, a request "
+            f"{route} uses {function}, which {name} re-exports with 'export ... from'. Before CCF 7.0.3, a request "
             "then fails and may crash the node. Set js_module to the module that defines the function."
         )

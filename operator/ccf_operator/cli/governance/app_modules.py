@@ -11,6 +11,7 @@ import re
 from dataclasses import dataclass, field
 
 from ccf_operator.constitution import engine
+from ccf_operator.inputs.user_text import BadInput
 
 _DECLARATION = re.compile(
     r"""\b(?P<keyword>import|export)\b\s*+
@@ -19,6 +20,7 @@ _DECLARATION = re.compile(
     ["'](?P<path>[\w@./~\#][\w@./~\#:+$ -]*+)["']""",
     re.VERBOSE,
 )
+_POSSIBLE_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["']([^"'\n\0]+)["']""")
 _COMMENT = re.compile(r"//.*|/\*(?s:.*?)\*/")
 _BINDING = re.compile(r"""([\w$]+|".*?"|'.*?')(?:\s*as\b\s*([\w$]+|".*?"|'.*?'))?""")
 
@@ -29,6 +31,8 @@ class Module:
 
     imports: dict[str, set[str]] = field(default_factory=dict)
     """The names that it needs, by module."""
+    variables: list[str] = field(default_factory=list)
+    """The local names of its imports."""
     exports: dict[str, bool | None] | None = None
     """Whether each of its own exports can be a function. None if the module could not be analyzed."""
     failure: str | None = None
@@ -36,24 +40,34 @@ class Module:
     star_sources: list[str] = field(default_factory=list)
 
 
-def resolve(specifier: str, importer: str) -> str:
+def _resolve(specifier: str, importer: str) -> str:
     """Return the module that CCF loads for an import. It adds no suffix and searches no packages."""
     if specifier.startswith("."):
         return posixpath.normpath(posixpath.join(posixpath.dirname(importer), specifier))
     return specifier.removeprefix("/")
 
 
+def possible_imports(name: str, source: str) -> set[str]:
+    """Return the modules that a module may load, also with `import()`. Comments and strings can add false results."""
+    return {_resolve(specifier, name) for specifier in _POSSIBLE_IMPORT.findall(source)}
+
+
 def analyze(name: str, source: str) -> Module:
-    """Return the links of a module. Raises `engine.Thrown` for a syntax error."""
+    """Return the links of a module. Raises BadInput for a syntax error."""
     module = Module()
     marked = source
     while True:
         try:
-            module.exports, module.failure = engine.module_exports(marked)
+            # With the variables at the end, the module stops at its first use of an import.
+            unset = "".join(f"\n;let {variable};" for variable in module.variables)
+            module.exports, failure = engine.module_exports(marked + unset)
+            if module.variables and "is not initialized" in (failure or ""):
+                _, failure = engine.module_exports(marked, placeholders=module.variables)
+            module.failure = failure
             return module
         except (engine.Thrown, ValueError, TypeError) as error:
             if marked is source and str(error).startswith("SyntaxError"):
-                raise
+                raise BadInput(f"Module {name} is not valid JavaScript: {error}", "Correct the module") from None
             position = re.search(r"could not load module '@(\d+)@", str(error))
             if position and (found := _DECLARATION.match(source, int(position[1]))):
                 source = _without_declaration(found, name, module)
@@ -69,15 +83,15 @@ def _with_position(found: re.Match[str]) -> str:
 def _without_declaration(found: re.Match[str], name: str, module: Module) -> str:
     """Record a declaration in `module`, and return the source without it."""
     source = found.string
-    origin = resolve(found["path"], name)
+    origin = _resolve(found["path"], name)
     bindings = _BINDING.findall(_COMMENT.sub(" ", found["list"] or ""))
     if found["default"]:
         bindings.append(("default", found["default"]))
     module.imports.setdefault(origin, set()).update(theirs.strip("'\"") for theirs, _ in bindings)
     names = [found["all"]] if found["all"] else []
     names += [(ours or theirs).strip("'\"") for theirs, ours in bindings]
-    if found["keyword"] == "import":  # With the variables at the end, the module stops at its first use of an import.
-        source += "".join(f"\n;let {variable};" for variable in names)
+    if found["keyword"] == "import":
+        module.variables += names
     elif found["list"] is None and not names:
         module.star_sources.append(origin)
     else:

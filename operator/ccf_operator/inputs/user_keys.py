@@ -168,8 +168,8 @@ def check_single_identity(certificates: list[x509.Certificate], name: str) -> No
     subject, *subjects = (_try(getattr, one, "subject") for one in certificates)
     if others and (subject == _try(getattr, first, "issuer") or not issuers.issuperset(subjects)):
         raise BadInput(
-            f"{name} contains {len(certificates)} certificates that are not a chain starting with the member's",
-            "Keep only this member's certificate",
+            f"{name} contains {len(certificates)} certificates that are not a chain starting with the owner's",
+            "Keep only the owner's certificate",
         )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import shlex
+import subprocess
 import tempfile
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime, timedelta
@@ -221,3 +222,45 @@ async def test_user_needs_a_key_that_ccf_can_authenticate(server, generate, code
     write_user(key=generate())
     line = f"user add dave --user-cert cert --dry-run --url https://{(await server()).address}"
     assert await asyncio.to_thread(run, line.split()) == code
+
+
+@pytest.mark.parametrize(
+    ("key", "signature", "code", "words"),
+    [
+        ("rsa:1024", "-signkey key -sha256", Exit.DONE, "1024 bits"),
+        ("rsa:2048", "-CA ca_cert.pem -CAkey ca_privk.pem -sha1", Exit.DONE, "SHA-2"),
+        ("rsa:2048", "-CA ca_cert.pem -CAkey ca_privk.pem -sha256", Exit.DONE, ""),
+        ("rsa:2048", "-signkey key -sha1", Exit.DONE, ""),
+        ("ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit", "-signkey key", Exit.DONE, "encoding"),
+        ("rsa-pss", "-signkey key -sha256", Exit.USAGE, "does not support"),
+    ],
+)
+async def test_certificate_that_call_cannot_use_is_reported_before_the_vote(
+    server, capsys, key, signature, code, words
+):
+    pem = write_openssl_user(key, signature)
+    line = f"user add dave --user-cert cert --dry-run --url https://{(await server()).address}"
+    assert await asyncio.to_thread(run, line.split()) == code
+    errors = capsys.readouterr().err
+    assert words in errors if words else not errors
+    proposal = {"actions": [{"name": "set_user", "args": {"cert": pem}}]}
+    console().print(*review_proposal(json.dumps(proposal).encode(), {}, "the file"))
+    assert words in capsys.readouterr().out
+
+
+def write_openssl_user(key, signature):
+    """Write and return a certificate of a kind that the cryptography library does not create."""
+    ensure_signing_key(Path(), "ca")
+    for line in (
+        f"req -newkey {key} -nodes -subj /CN=dave -keyout key -out request",
+        f"x509 -req -in request -days 90 -set_serial 1 {signature} -out cert",
+    ):
+        if subprocess.run(["openssl", *line.split()], check=False).returncode:
+            pytest.skip("This build of OpenSSL cannot create the certificate.")
+    return Path("cert").read_text()
+
+
+async def test_waiting_for_the_service_to_open_is_reported_once(server, capsys):
+    closed = Response.error(404, "FrontendNotOpen", "Frontend is not open.")
+    assert await call(await server(closed, closed, Response(200))) == Exit.DONE
+    assert capsys.readouterr().err.count("not open yet") == 1

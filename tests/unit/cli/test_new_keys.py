@@ -48,3 +48,12 @@ def test_production_does_not_silently_get_the_keys_of_staging(capsys):
 
     certificates = [file.read_text() for file in Path().glob("*/members/operator_cert.pem")]
     assert len(set(certificates)) == len(certificates) or "reus" in "".join(capsys.readouterr()).lower()
+
+
+@pytest.mark.parametrize("command", ["add bank dave --user-cert", "remove bank"])
+def test_error_about_a_users_chain_names_no_member(command, capsys):
+    Path("cert.pem").write_text(generate_member("other").certificate_pem + generate_member("dave").certificate_pem)
+    assert run(f"user {command} cert.pem --dry-run".split()) == Exit.USAGE
+    errors = capsys.readouterr().err
+    assert "not a chain" in errors
+    assert "member" not in errors

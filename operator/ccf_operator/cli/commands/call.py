@@ -152,13 +152,16 @@ async def _send_until_answered(
 
     With `polls`, also repeat the request while CCF fetches a receipt or historical state.
     """
+    has_reported = False
     while True:
         url, response = await send()
         body = b"".join(response.iter_raw())
         if response.status_code == 404 and re.match(rb'\s*{\s*"error":\s*{\s*"code":\s*"FrontendNotOpen"', body):
             if time.monotonic() >= deadline:
                 raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
-            error_console().print("The service is not open yet and did not run the request. Retrying.")
+            if not has_reported:
+                error_console().print("The service is not open yet and did not run the request. Retrying.")
+            has_reported = True
         elif not polls or response.status_code != httpx.codes.ACCEPTED:
             return url, response, body
         elif time.monotonic() >= deadline:

@@ -32,7 +32,7 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.node_queries import query_nodes
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.user_validity import validity_warning
+from ccf_operator.cli.governance.user_validity import certificate_warnings
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import BadInput
@@ -82,8 +82,8 @@ def tls_context(user: UserFiles | None) -> ssl.SSLContext:
             context.load_cert_chain(copy, password=password)
     except OSError as error:
         problem = f"Cannot use {user.cert} and {user.key} for TLS: {error.strerror}"
-        raise Failure(Exit.USAGE, problem, "Use an ECDSA key, or an RSA key of 2048 bits or more.") from error
-    if warning := validity_warning(user_keys.certificate_pem(certificate), datetime.now(UTC)):
+        raise Failure(Exit.USAGE, problem, "Use SHA-2, with ECDSA or with RSA of 2048 bits or more.") from error
+    for warning in certificate_warnings(user_keys.certificate_pem(certificate), datetime.now(UTC)):
         warn(f"{warning} To replace it, see docs/operate/manage-users.md.")
     return context
 

@@ -22,7 +22,7 @@ from rich.text import Text
 from ccf_operator.ccf.governance.action_descriptions import combination_warnings, known_description, power_warnings
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.cli.display.output import Commands, marked
-from ccf_operator.cli.governance.user_validity import validity_warning
+from ccf_operator.cli.governance.user_validity import certificate_warnings
 from ccf_operator.inputs import limits
 
 _MAX_TEXT = 200
@@ -83,7 +83,7 @@ def review_proposal(
         match action:
             case {"name": "set_user", "args": {"cert": str(pem)}}:
                 with suppress(ValueError):
-                    warnings += filter(None, [validity_warning(pem, datetime.now(UTC))])
+                    warnings += certificate_warnings(pem, datetime.now(UTC))
     warnings += combination_warnings(proposal["actions"])
     if len(proposal) > 1:
         others = _Values(full)
